@@ -2,11 +2,14 @@ package cluster
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+
+	"ksim/sim/userland/spelling"
 )
 
-// Models which container images exist: all of them, except Kubernetes images of unknown releases and tags that nginx
-// and the Kubernetes Basics sample never had. Leaves out: registries, and any other nonexistent images.
+// Models which container images exist: all of them, except Kubernetes images of unknown releases or with misspelled names, and tags that
+// nginx and the Kubernetes Basics sample never had. Leaves out: registries, and any other nonexistent images.
 
 // The registries of the official Kubernetes images.
 const (
@@ -30,6 +33,9 @@ func isMissingImage(image string) bool {
 			return releaseOfImage(image) == nil
 		}
 	}
+	if isMisspelledComponentImage(image) {
+		return true
+	}
 	if strings.Contains(image, "@") {
 		return false
 	}
@@ -47,9 +53,22 @@ func isMissingImage(image string) bool {
 func isComponentImage(image string) bool {
 	name, _, _ := strings.Cut(image, ":")
 	name, _, _ = strings.Cut(name, "@")
-	switch strings.TrimSuffix(name, "-amd64") {
-	case "kube-apiserver", "kube-controller-manager", "kube-scheduler", kubeProxyProgram:
-		return true
+	return slices.Contains(componentImageNames, strings.TrimSuffix(name, "-amd64"))
+}
+
+var componentImageNames = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", kubeProxyProgram}
+
+// isMisspelledComponentImage reports whether an image differs from an official one of a Kubernetes component by a typo in its registry or
+// name. Exercises break static pods in this way.
+func isMisspelledComponentImage(image string) bool {
+	const maxTypos = 2 // A heuristic: enough for two swapped letters, but too few to reach another real image or a mirror.
+	repository, _, _ := strings.Cut(image, ":")
+	for _, name := range componentImageNames {
+		for _, registry := range []string{imageRegistry, oldImageRegistry} {
+			if typos := spelling.EditDistance(repository, registry+name); typos > 0 && typos <= maxTypos {
+				return true
+			}
+		}
 	}
 	return false
 }

@@ -10,6 +10,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/shell/kubectl/usage"
+	"ksim/sim/userland/spelling"
 )
 
 // Models the help and usage messages of kubectl (pkg/cmd/cmd.go, pkg/cmd/util/helpers.go, v0.36). Leaves out: the
@@ -79,7 +80,7 @@ func didYouMeanText(all usage.Commands, typed string) string {
 		if !strings.HasPrefix(line, "  ") || all.Subcommand(all.Root(), words[0]) == nil {
 			continue
 		}
-		if verb := words[0]; editDistance(typed, verb) <= 2 || strings.HasPrefix(verb, strings.ToLower(typed)) ||
+		if verb := words[0]; spelling.EditDistance(typed, verb) <= 2 || strings.HasPrefix(verb, strings.ToLower(typed)) ||
 			slices.Contains(didYouMeanAliases(verb), strings.ToLower(typed)) {
 			text += "\n\t" + verb
 		}
@@ -101,29 +102,6 @@ func didYouMeanAliases(verb string) []string {
 		return []string{"resize"}
 	}
 	return nil
-}
-
-// editDistance returns the Levenshtein distance between a and b.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			above := row[j+1]
-			row[j+1] = min(above+1, row[j]+1)
-			if a[i] == b[j] {
-				row[j+1] = min(row[j+1], diagonal)
-			} else {
-				row[j+1] = min(row[j+1], diagonal+1)
-			}
-			diagonal = above
-		}
-	}
-	return row[len(b)]
 }
 
 // unmodeledCommandHint returns a hint on what to use instead of an unmodeled command, or "".
