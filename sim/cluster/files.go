@@ -67,13 +67,20 @@ var fileChangeEffects = []fileChangeEffect{
 	{path: "/etc/crictl.yaml", realEffect: "a real crictl reads its endpoint from it"},
 	{path: "/etc/sysctl.conf", realEffect: sysctlEffect, isHarmless: setsOnlyRequiredParameters},
 	{path: "/etc/sysctl.d/", realEffect: sysctlEffect, isHarmless: setsOnlyRequiredParameters},
+	{path: "/usr/lib/sysctl.d/", realEffect: sysctlEffect, isHarmless: setsOnlyRequiredParameters},
 	{path: "/proc/sys/", realEffect: sysctlEffect},
 	{path: "/proc/sysrq-trigger", realEffect: "a real kernel can crash, reboot or power off at once; in ksim, use fault crash"},
 	{path: "/sys/", realEffect: "it changes a setting of a real kernel"},
 	{path: "/etc/modules", realEffect: modulesEffect, isHarmless: loadsOnlyRequiredModules},
 	{path: "/etc/modules-load.d/", realEffect: modulesEffect, isHarmless: loadsOnlyRequiredModules},
 	{path: "/etc/modprobe.d/", realEffect: modulesEffect},
-	{path: "/etc/default/grub", realEffect: "it sets the command line of a real kernel, such as the version of cgroups"},
+	{path: "/etc/default/grub", realEffect: grubEffect},
+	{path: "/etc/default/grub.d/", realEffect: grubEffect},
+	{path: "/boot/", realEffect: "a real machine boots from these files"},
+	{path: "/etc/apt/apt.conf.d/", realEffect: "a real apt reads its settings from it, such as a proxy"},
+	{path: "/etc/apt/preferences.d/", realEffect: "it decides which versions a real apt installs"},
+	{path: "/usr/local/lib/systemd/", realEffect: "a real systemd also reads units from there"},
+	{path: "/var/lib/cni/", realEffect: "a real network plugin records there which pod addresses are in use"},
 	{path: "/etc/network/", realEffect: "a real machine may configure its interfaces from it"},
 	{path: "/etc/systemd/", realEffect: "a real systemd reads its own settings from it"},
 	{path: "/etc/tmpfiles.d/", realEffect: "it decides which files a real machine creates and removes when it boots"},
@@ -103,6 +110,7 @@ var fileChangeEffects = []fileChangeEffect{
 const (
 	sysctlEffect  = "it sets parameters of a real kernel, such as whether packets of pods are forwarded"
 	modulesEffect = "it decides which modules a real kernel loads, such as overlay and br_netfilter"
+	grubEffect    = "it sets the command line of a real kernel, such as the version of cgroups"
 	cronEffect    = "a real machine runs these jobs periodically"
 	loginEffect   = "on a real machine it decides who can log in"
 
@@ -144,6 +152,9 @@ func effectOfUnreadSystemFile(path string) string {
 	if dir, below, ok := strings.Cut(path, "/systemd/system/"); ok && slices.Contains([]string{"/etc", "/run", "/usr/lib", "/lib"}, dir) {
 		if strings.HasPrefix(below, "service.d/") {
 			return "a real systemd applies it to every service"
+		}
+		if below == "default.target" {
+			return "it decides which services a real machine starts when it boots"
 		}
 		if name, _, _ := strings.Cut(below, "."); slices.Contains(unmodeledSystemServices, name) {
 			return "a real machine runs " + name + " and may depend on it"

@@ -152,8 +152,11 @@ func (d *Disk) write(path string, content FileContent, how writeMode) error {
 	if err := d.checkSpace(path, old, content); err != nil {
 		return err
 	}
-	if _, isLarge := content.(*LargeFile); isLarge && strings.Contains(path, "/dev/shm/") {
+	switch _, isLarge := content.(*LargeFile); {
+	case isLarge && strings.Contains(path, "/dev/shm/"):
 		d.machine.ReportUnmodeled("files in /dev/shm take disk space instead of memory", "a real machine could run out of memory")
+	case isLarge && strings.HasPrefix(path, "/run/") && !strings.HasPrefix(path, "/run/containerd/"): // Containers' files are on the disk.
+		d.machine.ReportUnmodeled("files in /run take disk space", "on a real machine, /run is a small file system in memory")
 	}
 	d.store(path, content, how)
 	return nil
@@ -256,6 +259,16 @@ func FileBytesOf(content FileContent) (data []byte, ok bool) {
 // Exists reports whether a file, log or directory exists at path.
 func (d *Disk) Exists(path string) bool {
 	return d.files[path] != nil || d.logs[path] != nil || d.dirs[path] || len(d.List(path)) > 0
+}
+
+// HasLiveContent reports whether path is a file whose content is a LiveFileContent.
+func (d *Disk) HasLiveContent(path string) bool {
+	f := d.files[path]
+	if f == nil {
+		return false
+	}
+	_, isLive := f.content.(LiveFileContent)
+	return isLive
 }
 
 // List returns the paths of all files below dir, sorted.

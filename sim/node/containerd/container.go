@@ -90,6 +90,7 @@ type ContainerConfig struct {
 // Container is one run of a container. Its exported fields are read-only.
 type Container struct {
 	ContainerConfig
+	hasLogFile      bool // the log file was created when the container started
 	ID              string
 	IDInPodStatus   string // the ID as it appears in the pod's status: containerd://ID
 	State           ContainerState

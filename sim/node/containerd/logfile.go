@@ -43,6 +43,19 @@ func (c *Container) logDir() string {
 	return podLogsDir + c.Namespace + "_" + c.Pod + "_" + string(c.PodUID)
 }
 
+func (c *Container) logPath() string {
+	return fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt)
+}
+
+// ReportIfLogFileChanged raises a notice if the container's log file has been removed or overwritten. Programs that show the log call it,
+// because they read the lines from the Container, whereas the real ones read the file.
+func (c *Container) ReportIfLogFileChanged() {
+	if c.hasLogFile && !c.runtime.machine.Disk().HasLiveContent(c.logPath()) {
+		c.runtime.machine.ReportUnmodeled("removing or truncating a file in "+podLogsDir+" has no effect on kubectl logs and crictl logs",
+			"the real ones read that file")
+	}
+}
+
 // logSymlinkPath returns the path of the kubelet's legacy symlink to the container's log.
 func (c *Container) logSymlinkPath() string {
 	return "/var/log/containers/" + c.Pod + "_" + c.Namespace + "_" + c.Name + "-" + c.ID + ".log"
@@ -51,7 +64,7 @@ func (c *Container) logSymlinkPath() string {
 func (c *Container) openLog() {
 	disk := c.runtime.machine.Disk()
 	// on a full disk, the log file is not created
-	_ = disk.WriteSync(fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt), logFile{c})
+	c.hasLogFile = disk.WriteSync(c.logPath(), logFile{c}) == nil
 	_ = disk.WriteSync(c.logSymlinkPath(), logFile{c})
 }
 
@@ -59,7 +72,7 @@ func (c *Container) openLog() {
 func (c *Container) removeLog() {
 	disk := c.runtime.machine.Disk()
 	disk.Remove(c.logSymlinkPath())
-	disk.Remove(fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt))
+	disk.Remove(c.logPath())
 	if len(c.pod.containers) == 0 {
 		disk.Remove(c.logDir())
 	}

@@ -111,21 +111,22 @@ type Runtime struct {
 	podIPsWrappedAround bool // address allocation has wrapped around the pod CIDR at least once
 	idCounter           uint64
 
-	daemon              *hardware.Process // the containerd process; nil if it is not running
-	isCRIDisabled       bool              // containerd is running, but without its CRI plugin, so daemon is nil
-	network             podNetwork
-	stateChangedAt      sim.Time    // when the daemon last became ready or exited
-	exitCause           sim.EventID // the event that caused the daemon's last exit
-	networkRepairedAt   sim.Time    // when a valid CNI configuration last replaced a missing or invalid one
-	networkRepairCause  sim.EventID
-	pendingCRICalls     []*criCall
-	bootCount           int        // the number of the boot that the known containers belong to
-	bootScope           *sim.Scope // the boot scope whose termination signals a power loss
-	pods                map[types.UID]*podRecord
-	podsInCreationOrder []*podRecord // the pods, ordered by the creation of their first sandbox
-	images              map[string]bool
-	subscriptions       []*podChangeSubscription
-	changeCount         uint64
+	daemon                 *hardware.Process // the containerd process; nil if it is not running
+	isCRIDisabled          bool              // containerd is running, but without its CRI plugin, so daemon is nil
+	network                podNetwork
+	stateChangedAt         sim.Time    // when the daemon last became ready or exited
+	exitCause              sim.EventID // the event that caused the daemon's last exit
+	networkRepairedAt      sim.Time    // when a valid CNI configuration last replaced a missing or invalid one
+	networkRepairCause     sim.EventID
+	pendingCRICalls        []*criCall
+	bootCount              int        // the number of the boot that the known containers belong to
+	bootScope              *sim.Scope // the boot scope whose termination signals a power loss
+	pods                   map[types.UID]*podRecord
+	podsInCreationOrder    []*podRecord // the pods, ordered by the creation of their first sandbox
+	images                 map[string]bool
+	subscriptions          []*podChangeSubscription
+	changeCount            uint64
+	hasOpenedMetadataStore bool // the metadata store was on the disk when the daemon started
 }
 
 // metadataStorePath represents containerd's metadata store. If it is missing from the disk, the runtime forgets all earlier
@@ -288,6 +289,7 @@ func (r *Runtime) recoverState() {
 		_ = disk.WriteFileSync(metadataStorePath, []byte(metadataStoreContent))
 		r.markChanged()
 	}
+	r.hasOpenedMetadataStore = disk.Exists(metadataStorePath)
 	if r.bootCount == r.machine.BootCount() {
 		return
 	}

@@ -42,6 +42,10 @@ func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 		if r.machine.Disk().Full() {
 			return fmt.Errorf("rpc error: code = Unknown desc = failed to reserve sandbox name: no space left on device")
 		}
+		if r.hasOpenedMetadataStore && !r.machine.Disk().Exists(metadataStorePath) {
+			r.machine.ReportUnmodeled("removing /var/lib/containerd has no effect until containerd restarts",
+				"a real containerd cannot start pods without its images and snapshots")
+		}
 		s.ID = r.newID("")
 		s.Ready = true
 		s.CreatedAt = r.machine.Clock().Now()

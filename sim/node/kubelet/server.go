@@ -108,6 +108,7 @@ func (kl *Kubelet) logs(call *hardware.Call, target []string, options url.Values
 		call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		return
 	}
+	run.ReportIfLogFileChanged()
 	switch follows, runtimeIsDown := options.Get("follow") == "true", kl.runtime.DaemonScope() == nil; {
 	case !follows && runtimeIsDown:
 		call.Reply(&api.Response{Status: statusOK, Body: unavailableLogText(run)})
@@ -148,6 +149,8 @@ func (kl *Kubelet) findContainerForLogs(target []string, previous bool) (*contai
 		}
 	}
 	switch {
+	case len(runs) == 0 && kl.pods == nil: // The kubelet has not reached an API server since it started.
+		return nil, fmt.Errorf("pod %q does not exist", target[1])
 	case previous && len(runs) < 2:
 		return nil, fmt.Errorf("previous terminated container %q in pod %q not found", target[2], target[1])
 	case previous:

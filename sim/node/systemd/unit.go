@@ -240,8 +240,10 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 // isIgnorableSetting reports whether a setting makes no difference to anything that ksim shows.
 func isIgnorableSetting(key, value string) bool {
 	switch key {
-	case "Documentation", "CPUAccounting", "MemoryAccounting", "Delegate", "KillMode":
+	case "Documentation", "CPUAccounting", "MemoryAccounting", "Delegate":
 		return true
+	case "KillMode": // In another mode, stopping containerd would also kill all containers.
+		return value == "process"
 	case "After", "Before": // services start after all targets, and wait for containerd themselves
 		return allHaveSuffix(value, ".target", "containerd.service")
 	case "User", "Group":

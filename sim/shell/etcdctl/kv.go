@@ -274,9 +274,23 @@ func (c *invocation) delCommand() *command {
 		if err != nil {
 			return err
 		}
+		if r.Deleted > 0 && overlapsRBACKeys(op.DeleteRange) {
+			c.process.ReportUnmodeled("deleting the default roles and bindings from etcd has no effect on the control plane and admin.conf",
+				"a real API server refuses their requests until it restarts and recreates its own")
+		}
 		return c.printResult((*deleteResult)(r))
 	})
 	return del.command
+}
+
+// overlapsRBACKeys reports whether a deletion includes the key of a ClusterRole or ClusterRoleBinding of the controller manager. Any wipe of
+// the default roles or bindings does.
+func overlapsRBACKeys(r *raft.DeleteRangeRequest) bool {
+	from, to := string(r.Key), string(r.RangeEnd)
+	return slices.ContainsFunc([]string{"clusterroles", "clusterrolebindings"}, func(resource string) bool {
+		key := "/registry/" + resource + "/system:kube-controller-manager"
+		return from == key || from < key && (key < to || to == "\x00") // A zero byte as the end means that the range has none.
+	})
 }
 
 func (c *invocation) compactionCommand() *command {

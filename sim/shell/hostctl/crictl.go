@@ -294,6 +294,7 @@ func (r *crictlRun) remove() int {
 func (r *crictlRun) logs() int {
 	tail, _ := r.flags.GetInt("tail") // cannot fail: the verb has this flag
 	return r.forEachContainer("getting logs of", func(c *containerd.Container) error {
+		c.ReportIfLogFileChanged()
 		print := func(after time.Time, tail int) {
 			lines := slices.Clone(c.LogLines())
 			lines = slices.DeleteFunc(lines, func(l containerd.LogLine) bool { return !l.At.After(after) })

@@ -107,8 +107,8 @@ func (ip *ipCommand) checkDevice(device string) int {
 		return 0
 	case "":
 		return ip.Failf(1, `Not enough information: "dev" argument is required.`)
-	case "lo":
-		return ip.Refusef(1, "ip: changes to lo are not modelled by ksim; use eth0")
+	case "lo", "cni0":
+		return ip.Refusef(1, "ip: changes to %s are not modelled by ksim; use eth0", device)
 	}
 	return ip.Failf(1, "Cannot find device %q", device)
 }

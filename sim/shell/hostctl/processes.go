@@ -117,6 +117,9 @@ func (q *processQuery) run(c *programCall, args []string) ([]listedProcess, int)
 	if len(found) == 0 && (pattern.MatchString("sshd") || pattern.MatchString("systemd")) && c.Env.ContainerToHostPath == nil {
 		c.Env.Machine.ReportUnmodeled("pgrep and pkill do not find sshd or systemd", "a real machine has these processes")
 	}
+	if len(found) == 0 && strings.Contains(q.flags.Arg(0), "shim") && pattern.MatchString("containerd-shim") {
+		c.Env.Machine.ReportUnmodeled("pgrep and pkill do not find containerd-shim", "a real node has one for each pod")
+	}
 	if q.count {
 		c.Printf("%d\n", len(found))
 	}

@@ -181,7 +181,8 @@ const unmodeledSystemctlVerbs = `add-requires add-wants bind cancel check clean 
 	set-property show-environment soft-reboot suspend suspend-then-hibernate switch-root thaw try-reload-or-restart unset-environment whoami`
 
 // unmodeledBaseServices are services that every server has, but that ksim does not run. Optional ones, such as ufw, count as not installed.
-const unmodeledBaseServices = "dbus ssh sshd systemd-journald systemd-logind systemd-modules-load systemd-sysctl systemd-udevd"
+const unmodeledBaseServices = `dbus ssh sshd systemd-journald systemd-logind systemd-modules-load systemd-networkd systemd-resolved
+	systemd-sysctl systemd-timesyncd systemd-udevd`
 
 // isUnmodeledService reports whether a real machine has the service, but this one does not.
 func (c *systemdCommand) isUnmodeledService(unit string) bool {
