@@ -226,11 +226,11 @@ func (p *Problems) AddInFile(file string, line, column int, message string) {
 // Merge appends the problems of another file.
 func (p *Problems) Merge(other *Problems) { p.list = append(p.list, other.list...) }
 
-// ErrForFiles returns the problems in the files that isSelected accepts as an error, or nil if there are none.
+// ErrForFiles returns the problems in the files that isSelected accepts as an error, each once, or nil if there are none.
 func (p *Problems) ErrForFiles(isSelected func(file string) bool) error {
 	one := &Problems{File: p.File}
 	for _, problem := range p.list {
-		if isSelected(problem.File) {
+		if isSelected(problem.File) && !slices.Contains(one.list, problem) {
 			one.list = append(one.list, problem)
 		}
 	}

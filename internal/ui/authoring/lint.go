@@ -25,11 +25,14 @@ type lintResult struct {
 	Valid    bool             `json:"valid"`
 	Problems []source.Problem `json:"problems"`
 	Warnings []source.Problem `json:"warnings"`
+	// Incomplete is true if no mistake was found in the file, but one in another file has ended the check early.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // Do reports the mistakes in files. Files with Kubernetes objects are checked together, because ksim run applies them
 // together.
 func (o *LintOptions) Do(s *cli.Streams, files []string) error {
+	files = withoutRepeatedFiles(files)
 	objects := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !cli.IsKubernetesObjectFile(file) })
 	var all []*lintResult
 	for _, file := range files {
@@ -59,15 +62,17 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 		default:
 			loaded, err = cli.LoadScenarioArgs([]string{file}, o.ParamOverrides...)
 		}
+		loadFailed := err != nil
 		err = l.recordLoadResult(loaded, err, concernsFile)
 		l.Valid = err == nil
+		l.Incomplete = loadFailed && l.Valid
 		all = append(all, l)
 		if o.Output == "json" {
 			continue
 		}
 		if err != nil {
 			fmt.Fprintln(s.Out, err)
-		} else if s.OutIsTerminal && len(l.Warnings) == 0 {
+		} else if s.OutIsTerminal && len(l.Warnings) == 0 && !l.Incomplete {
 			fmt.Fprintf(s.Out, "%s is valid\n", file)
 		}
 		cli.Warn(s.Out, l.Warnings)
@@ -77,10 +82,24 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 			return err
 		}
 	}
+	if slices.ContainsFunc(all, func(l *lintResult) bool { return l.Incomplete }) {
+		s.PrintNote("note: the files are checked together, so the others may have mistakes that show only after these are corrected")
+	}
 	if slices.ContainsFunc(all, func(l *lintResult) bool { return !l.Valid }) {
 		return cli.ExitStatus(cli.ExitUsage)
 	}
 	return nil
+}
+
+// withoutRepeatedFiles returns the arguments without those that repeat an earlier one, possibly with another spelling of its path.
+func withoutRepeatedFiles(args []string) []string {
+	var distinct []string
+	for _, arg := range args {
+		if !slices.ContainsFunc(distinct, func(earlier string) bool { return filepath.Clean(earlier) == filepath.Clean(arg) }) {
+			distinct = append(distinct, arg)
+		}
+	}
+	return distinct
 }
 
 // argumentContaining returns the argument that names a file, or the folder or archive that contains it. If there is none, it returns the
@@ -117,7 +136,7 @@ func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, con
 	}
 	for _, in := range loaded {
 		for _, warning := range allWarnings(in.Scenario) {
-			if concernsFile(warning.File) {
+			if concernsFile(warning.File) && !slices.Contains(l.Warnings, warning) {
 				l.Warnings = append(l.Warnings, warning)
 			}
 		}
