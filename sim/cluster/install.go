@@ -197,7 +197,7 @@ func (c *Cluster) installKubelet(h *host) {
 	packages.Install(h.machine, c.release, "kubeadm", "kubectl", "kubelet")
 	h.machine.Disk().MakeDir(phases.ManifestDir) // the kubelet package creates this directory
 	h.installPackagedService("containerd", systemdUnitText("containerd container runtime", "/usr/bin/containerd", "Restart=always",
-		"RestartSec=5"), "/usr/bin/containerd")
+		"RestartSec=5", "KillMode=process"), "/usr/bin/containerd")
 	h.installKubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.InstallMethod == spec.InstallKubeadm)
 	h.installRuntimeConfig()
 	if c.spec.Addons {

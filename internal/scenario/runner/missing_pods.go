@@ -118,6 +118,8 @@ func (r *ScenarioRun) findUnschedulableWorkloads() []MissingPods {
 		why := "a pod cannot be scheduled"
 		if unschedulable > 1 {
 			why = fmt.Sprintf("%d pods cannot be scheduled", unschedulable)
+		} else if _, isBarePod := w.object.(*corev1.Pod); isBarePod {
+			why = "it cannot be scheduled"
 		}
 		// The later pods of an ordered StatefulSet are missing as well.
 		missing := max(unschedulable, w.desired-up)

@@ -219,6 +219,8 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 			return true, errInvalidValue
 		}
 		f.startLimitBurst = int(n)
+	case "KillMode": // It matters only for containerd: in any other mode than process, stopping it would also kill all containers.
+		return value == "process" || path.Base(f.path) != "containerd.service", nil
 	case "Wants", "Requires":
 		for _, unit := range strings.Fields(value) {
 			if name, isService := strings.CutSuffix(unit, ".service"); isService {
@@ -242,8 +244,6 @@ func isIgnorableSetting(key, value string) bool {
 	switch key {
 	case "Documentation", "CPUAccounting", "MemoryAccounting", "Delegate":
 		return true
-	case "KillMode": // In another mode, stopping containerd would also kill all containers.
-		return value == "process"
 	case "After", "Before": // services start after all targets, and wait for containerd themselves
 		return allHaveSuffix(value, ".target", "containerd.service")
 	case "User", "Group":

@@ -275,20 +275,28 @@ func (c *invocation) delCommand() *command {
 			return err
 		}
 		if r.Deleted > 0 && overlapsRBACKeys(op.DeleteRange) {
-			c.process.ReportUnmodeled("deleting the default roles and bindings from etcd has no effect on the control plane and admin.conf",
-				"a real API server refuses their requests until it restarts and recreates its own")
+			c.process.ReportUnmodeled("deleting the roles or bindings of the control plane or of admin.conf from etcd has no effect",
+				"a real API server refuses the requests that they allowed")
 		}
 		return c.printResult((*deleteResult)(r))
 	})
 	return del.command
 }
 
-// overlapsRBACKeys reports whether a deletion includes the key of a ClusterRole or ClusterRoleBinding of the controller manager. Any wipe of
-// the default roles or bindings does.
+// essentialRBACKeys are the etcd keys of roles and bindings without which a real cluster stops working, or its administrator is locked out.
+var essentialRBACKeys = []string{
+	"/registry/clusterrolebindings/kubeadm:cluster-admins",
+	"/registry/clusterrolebindings/system:kube-controller-manager",
+	"/registry/clusterrolebindings/system:kube-scheduler",
+	"/registry/clusterroles/cluster-admin",
+	"/registry/clusterroles/system:kube-controller-manager",
+	"/registry/clusterroles/system:kube-scheduler",
+}
+
+// overlapsRBACKeys reports whether a deletion includes one of essentialRBACKeys.
 func overlapsRBACKeys(r *raft.DeleteRangeRequest) bool {
 	from, to := string(r.Key), string(r.RangeEnd)
-	return slices.ContainsFunc([]string{"clusterroles", "clusterrolebindings"}, func(resource string) bool {
-		key := "/registry/" + resource + "/system:kube-controller-manager"
+	return slices.ContainsFunc(essentialRBACKeys, func(key string) bool {
 		return from == key || from < key && (key < to || to == "\x00") // A zero byte as the end means that the range has none.
 	})
 }

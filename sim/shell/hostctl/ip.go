@@ -107,8 +107,10 @@ func (ip *ipCommand) checkDevice(device string) int {
 		return 0
 	case "":
 		return ip.Failf(1, `Not enough information: "dev" argument is required.`)
-	case "lo", "cni0":
-		return ip.Refusef(1, "ip: changes to %s are not modelled by ksim; use eth0", device)
+	case "lo":
+		return ip.Refusef(1, "ip: changes to lo are not modelled by ksim; use eth0")
+	case "cni0":
+		return ip.Refusef(1, "ip: the bridge cni0 of the pod network is not modelled by ksim")
 	}
 	return ip.Failf(1, "Cannot find device %q", device)
 }

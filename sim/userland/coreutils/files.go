@@ -318,7 +318,7 @@ func touch(c *programCall) int {
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range names {
 		full := c.Env.PathOnMachine(name)
-		if c.Env.IsDir(full) {
+		if c.Env.IsDir(full) || disk.HasLiveContent(full) { // Rewriting a log would freeze its content.
 			continue
 		}
 		content, err := disk.Read(full)

@@ -16,14 +16,16 @@ const modeClause = `([ugoa]*([-+=]([rwxXst]*|[ugo]))+|[-+=][0-7]+)`
 
 var validModePattern = regexp.MustCompile(`^(0*[0-7]{1,4}|` + modeClause + `(,` + modeClause + `)*)$`)
 
-// recursiveFlags are the spellings of the option -R of chmod, chown and chgrp.
-var recursiveFlags = []string{"-R", "--recursive", "-Rv", "-vR"}
+// chmodFlagsPattern matches the options of chmod, chown and chgrp that ksim knows. All but -R change only what is printed, and are ignored.
+var chmodFlagsPattern = regexp.MustCompile(`^(-[Rvfc]+|--recursive|--)$`)
 
 // chmod implements chmod, chown and chgrp. All three check that the files exist, but only the execute permission is
 // stored.
 func chmod(c *programCall) int {
-	isRecursive := slices.ContainsFunc(c.Args[1:], func(a string) bool { return slices.Contains(recursiveFlags, a) })
-	args := slices.DeleteFunc(slices.Clone(c.Args[1:]), func(a string) bool { return slices.Contains(recursiveFlags, a) || a == "-v" })
+	isRecursive := slices.ContainsFunc(c.Args[1:], func(a string) bool {
+		return chmodFlagsPattern.MatchString(a) && (a == "--recursive" || strings.Contains(a, "R"))
+	})
+	args := slices.DeleteFunc(slices.Clone(c.Args[1:]), chmodFlagsPattern.MatchString)
 	if len(args) < 2 {
 		return c.Failf(1, "%s: missing operand", c.Args[0])
 	}
