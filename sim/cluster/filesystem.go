@@ -85,7 +85,8 @@ func (h *host) installOSFiles() {
 		"/var/lib/dbus/machine-id": id + "\n", "/etc/timezone": "Etc/UTC\n", "/etc/localtime": "TZif2",
 		"/etc/resolv.conf": "nameserver 10.0.0.1\n", "/etc/passwd": "root:x:0:0:root:/root:/bin/bash\n",
 		"/etc/group": "root:x:0:\n", "/etc/fstab": "", "/etc/ssl/certs/ca-certificates.crt": "",
-		"/etc/nsswitch.conf": "hosts: files dns\n", "/boot/vmlinuz": "", "/boot/grub/grub.cfg": "",
+		"/etc/nsswitch.conf": "hosts: files dns\n",
+		"/boot/vmlinuz":      "MZ", "/boot/grub/grub.cfg": "linux /vmlinuz root=/dev/sda1 ro\n",
 		// Simulated machines behave as if the kernel parameters in Kubernetes' installation guide were set.
 		"/proc/sys/net/ipv4/ip_forward": "1\n", "/proc/sys/net/bridge/bridge-nf-call-iptables": "1\n",
 		"/proc/sys/net/bridge/bridge-nf-call-ip6tables": "1\n",
