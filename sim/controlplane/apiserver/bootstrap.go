@@ -79,6 +79,7 @@ func (s *Server) bootstrap(p *sim.Proc) bool {
 	for _, ns := range s.systemNamespaces() {
 		s.ensureObjectExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
 	}
+	s.reportChangedServiceRange()
 	s.ensureObjectExists(p, api.ConfigMaps, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "extension-apiserver-authentication",
 		Namespace: metav1.NamespaceSystem}, Data: map[string]string{
 		"requestheader-allowed-names":        `["front-proxy-client"]`,
@@ -174,6 +175,9 @@ func (s *Server) createIfMissing(p *sim.Proc, r *api.Resource, obj api.Object) e
 	_, err = s.doLoopbackRequest(p, &api.Request{Verb: api.Create, Resource: r, Namespace: obj.GetNamespace(), Object: body})
 	if apierrors.IsAlreadyExists(err) {
 		return nil
+	}
+	if err == nil && r == api.Namespaces && obj.GetName() == metav1.NamespaceDefault {
+		s.sharedState.firstServiceRange = "" // This namespace cannot be deleted, so etcd was empty.
 	}
 	return err
 }

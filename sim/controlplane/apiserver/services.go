@@ -37,6 +37,23 @@ func (s *Server) clusterIPEtcdKey(address string) []byte {
 	return []byte(api.IPAddresses.Key("", address))
 }
 
+// reportChangedServiceRange gives a notice if the server starts with another Service IP range than the cluster's first server. Since v1.33,
+// that server stores its range in a ServiceCIDR, and later ones leave it unchanged (pkg/controlplane/controller/defaultservicecidr; observed
+// with v1.34.3).
+func (s *Server) reportChangedServiceRange() {
+	prefix, err := netip.ParsePrefix(beforeFirstComma(s.options.serviceCIDR))
+	if err != nil || !s.release.IPAddressObjects {
+		return
+	}
+	own := prefix.Masked().String()
+	first := cmp.Or(s.sharedState.firstServiceRange, own)
+	s.sharedState.firstServiceRange = first
+	if own != first {
+		s.process.ReportUnmodeled("new Services get their addresses from the changed --service-cluster-ip-range, "+own,
+			"since v1.33, a real API server keeps using "+first+" until the ServiceCIDR named kubernetes is replaced")
+	}
+}
+
 // encodeIPAddressObject returns the encoded IPAddress object for an allocated IP
 // (pkg/registry/core/service/ipallocator/ipallocator.go). Its UID is derived from the address, since nothing refers to
 // it.

@@ -33,6 +33,8 @@ type SharedState struct {
 	webhookNotices      map[types.UID]string
 	changedDefaultRoles map[string]bool // the names of the default roles whose rules or binding a user has changed
 
+	firstServiceRange string // the range that a real cluster would have in its default ServiceCIDR; empty if it would have none
+
 	servingPeriods  []*servingPeriod // every server that has served requests, oldest first
 	tokenKeyChanged bool             // the servers' token verification keys have differed at some point
 	// OnTokenKeyChange, if set, is called whenever a server starts serving after the keys that verify service account tokens have changed.
