@@ -185,6 +185,26 @@ func (r *Runtime) PullImage(p *sim.Proc, image string, b ContainerBehavior) (tim
 	return took, err
 }
 
+// reportRedirectedRegistry gives a notice if /etc/hosts has an entry for the registry of an image. Simulated pulls do not use the network.
+func (r *Runtime) reportRedirectedRegistry(image string) {
+	host := registryHost(image)
+	if host != "localhost" && r.machine.LookupHostsFile(host) != host {
+		r.machine.ReportUnmodeled("the entry for "+host+" in /etc/hosts has no effect on image pulls",
+			"a real containerd pulls from that address, and fails if no registry is there")
+	}
+}
+
+// registryHost returns the name of the host that containerd pulls an image from (core/remotes/docker/resolver.go DefaultHost, v2.1).
+func registryHost(image string) string {
+	const dockerHub = "registry-1.docker.io"
+	domain, _, hasSlash := strings.Cut(image, "/")
+	if !hasSlash || domain == "docker.io" || domain != "localhost" && !strings.ContainsAny(domain, ".:") {
+		return dockerHub
+	}
+	host, _, _ := strings.Cut(domain, ":")
+	return host
+}
+
 // CreateContainer creates a container in a sandbox and returns it.
 func (r *Runtime) CreateContainer(p *sim.Proc, config ContainerConfig) (*Container, error) {
 	c := &Container{ContainerConfig: config, runtime: r, image: images.Find(config.Image, nil)}
@@ -204,6 +224,7 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config ContainerConfig) (*Contain
 			r.machine.ReportUnmodeled("a container restarts normally although the clock was set back to before its previous run",
 				"a real kubelet sorts the runs by their creation time, and may keep treating the container as dead")
 		}
+		r.reportRedirectedRegistry(config.Image)
 		c.pod = pod
 		pod.containers = append([]*Container{c}, pod.containers...)
 		r.markChanged()
