@@ -222,6 +222,7 @@ type NodeLifecycleBehavior struct {
 	ZoneHealthIgnoresMasterNames bool // zone health ignores nodes whose names end in "master" or in a suffix like "master-a1b"
 	DeletesTaintedPodsOnce       bool // taint eviction keeps tracking a pod it deleted until the pod is gone
 	ReaddsRemovedTaint           bool // a NoExecute taint that was removed from an unreachable node is added again
+	ZeroEvictionRateOverflows    bool // the rate limiter divides by a node-eviction-rate of 0, so that its wait overflows
 }
 
 func nodeLifecycleBehaviorOf(minor int) NodeLifecycleBehavior {
@@ -262,6 +263,8 @@ func nodeLifecycleBehaviorOf(minor int) NodeLifecycleBehavior {
 		DeletesTaintedPodsOnce: minor <= 32,
 		// Source: markNodeForTainting in pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.18 and v1.19.
 		ReaddsRemovedTaint: minor >= 19,
+		// Observed with v1.23.6 and v1.24.3.
+		ZeroEvictionRateOverflows: minor <= 23,
 	}
 }
 

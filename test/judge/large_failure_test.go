@@ -372,10 +372,10 @@ func TestReportOfALostZoneSaysWhyEvictionsStopOrAreDelayed(t *testing.T) {
 			`kubectl create -f -"}, `
 	)
 	for _, c := range []struct{ flags, steps, says, doesNotSay string }{
-		{"node-eviction-rate: 0", loseZone, "no pod is evicted, because node-eviction-rate is 0", "evictions go on"},
+		{"node-eviction-rate: 0", loseZone, "because node-eviction-rate is 0", "evictions go on"},
 		{"node-eviction-rate: 1", loseZoneInTwoSteps, "does not resume suspended evictions at a rate of exactly 1", "evictions go on"},
 		{"node-eviction-rate: 0.9", loseZoneInTwoSteps, "evictions go on", "exactly 1"},
-		{"node-eviction-rate: -1", loseZone, "no pod is evicted, because node-eviction-rate is -1", "still unfolding"},
+		{"node-eviction-rate: -1", loseZone, "because node-eviction-rate is -1", "still unfolding"},
 		{"node-eviction-rate: 100, kube-api-qps: 1, kube-api-burst: 1", loseZone, "last request goes through only at", "backoff limit"},
 		{"", job + loseZone, "fails: Job has reached the specified backoff limit", "the first pod was marked at"},
 		{"kube-api-qps: 1, kube-api-burst: 1", crowd + loseZone, "the first pod was marked at", "backoff limit"},

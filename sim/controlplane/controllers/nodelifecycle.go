@@ -96,6 +96,10 @@ func newNodeLifecycleController(m *manager) *nodeLifecycleController {
 		podQueue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
 	nc.evictByTimeout = !m.release.TaintBasedEvictions && !m.kernel.Broken("eviction timeout") ||
 		m.release.PodEvictionTimeoutFlag && !m.options.EnableTaintManager
+	if m.options.NodeEvictionRate == 0 && m.release.ZeroEvictionRateOverflows {
+		m.process.ReportUnmodeled("node-eviction-rate 0 lets only one lost node per zone be evicted, as it does since v1.24",
+			"earlier releases may have no limit at all: on amd64, v1.23 evicts from all lost nodes")
+	}
 	if m.release.TaintNodesByCondition {
 		m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 			OnAdd:    nc.enqueueNode,

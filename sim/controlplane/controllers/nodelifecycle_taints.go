@@ -203,7 +203,7 @@ func (t *noExecuteTaintLoop) schedule() {
 	at := sim.Time(-1)
 	for _, z := range t.controller.zones {
 		t.controller.recordEvictionDelay(z)
-		if len(z.queue.pendingNodes) == 0 || z.limiter.rate <= 0 {
+		if len(z.queue.pendingNodes) == 0 || z.limiter.isExhausted() {
 			continue
 		}
 		if due := max(now, z.limiter.nextTokenAt, z.queue.pendingNodes[0].processAt); at < 0 || due < at {

@@ -296,6 +296,17 @@ func TestEmptyLimiterStaysEmptyAfterRateChange(t *testing.T) {
 	assert.True(t, full.tryAccept(0))
 }
 
+// A real controller manager (v1.34.3) with --node-eviction-rate=0 taints the first lost node of each zone, also of an unhealthy one.
+func TestEvictionRateOfZeroLetsOneNodeThrough(t *testing.T) {
+	l := newEvictionLimiter(0)
+	l.setRate(0, 0)
+	assert.True(t, l.tryAccept(0))
+	assert.False(t, l.tryAccept(sim.Time(time.Hour)))
+	lowered := newEvictionLimiter(100_000)
+	lowered.setRate(0, 0)
+	assert.False(t, lowered.tryAccept(0))
+}
+
 func TestEvictionRateOfOneIsNotRestoredFromZero(t *testing.T) {
 	// any order: the cases are independent
 	for rate, back := range map[fixedPointDecimal]bool{1_000_000: false, 900_000: true} {

@@ -239,11 +239,7 @@ func (nc *nodeLifecycleController) recordEvictionDelay(z *zone) {
 		z.delays = controlplane.NewDelayLog(nc.scope, controlplane.Limit{Kind: z.limitKind, Component: "kube-controller-manager",
 			Subject: z.name(), Flags: nc.flagsOfLimit(z.limitKind)})
 	}
-	until := z.limiter.nextTokenAt
-	if z.limiter.rate <= 0 {
-		until = controlplane.IndefiniteDelayEnd
-	}
-	if until > now {
+	if until := z.limiter.nextTokenAt; until > now {
 		z.delays.Add(now, until)
 		z.lastTokenWaitEnd = until
 	}
@@ -302,6 +298,8 @@ func (nc *nodeLifecycleController) describeEvictionsIn(z *zone, state zoneState)
 		treated, usual = "cleared of pods", "evictions go on as usual"
 	}
 	switch rate, kind := nc.evictionRateIn(z, state); {
+	case rate <= 0 && rate == z.limiter.rate && !z.limiter.isExhausted():
+		return "only one node is " + treated + ", because node-eviction-rate is " + controlplane.TrimTrailingZeros(rate.String())
 	case z.limiter.ignoresChangeTo(rate):
 		return "evictions should resume but do not, because Kubernetes ignores a change of the eviction rate from 0 to exactly 1"
 	case kind == controlplane.LimitSecondaryNodeEviction:
@@ -310,7 +308,8 @@ func (nc *nodeLifecycleController) describeEvictionsIn(z *zone, state zoneState)
 	case state == zoneStatePartialDisruption:
 		return fmt.Sprintf("too many for a zone of up to %d, so no further node is %s", nc.options.LargeClusterSizeThreshold, treated)
 	case nc.options.NodeEvictionRate <= 0:
-		return "no pod is evicted, because node-eviction-rate is " + controlplane.TrimTrailingZeros(nc.options.NodeEvictionRate.String())
+		return "no further node is " + treated + ", because node-eviction-rate is " +
+			controlplane.TrimTrailingZeros(nc.options.NodeEvictionRate.String())
 	case state == zoneStateFullDisruption:
 		return "evictions go on, since other zones have Ready nodes"
 	}
@@ -395,21 +394,29 @@ func (q *evictionQueue) retryLater(at sim.Time) {
 
 // evictionLimiter is a token bucket with a burst of 1 (EvictionRateLimiterBurst).
 type evictionLimiter struct {
-	rate        fixedPointDecimal // tokens per 1,000,000s; 0 allows nothing
-	nextTokenAt sim.Time          // when the next token becomes available
+	rate        fixedPointDecimal // tokens per 1,000,000s; a bucket with a rate of 0 or less is never refilled
+	nextTokenAt sim.Time          // when the next token becomes available; controlplane.IndefiniteDelayEnd if there is none
+	isDisabled  bool              // setRate has lowered the rate to 0
 }
 
+// newEvictionLimiter returns a full bucket. Even a rate of 0 therefore lets one node through (observed with v1.24.3 and v1.34.3).
 func newEvictionLimiter(rate fixedPointDecimal) evictionLimiter { return evictionLimiter{rate: rate} }
 
 func (l *evictionLimiter) interval() time.Duration {
 	return time.Duration(int64(time.Second) * 1000 / int64(l.rate) * 1000)
 }
 
+// isExhausted reports whether the limiter will accept nothing until its rate changes.
+func (l *evictionLimiter) isExhausted() bool { return l.nextTokenAt == controlplane.IndefiniteDelayEnd }
+
 func (l *evictionLimiter) tryAccept(now sim.Time) bool {
-	if l.rate <= 0 || now < l.nextTokenAt {
+	if now < l.nextTokenAt {
 		return false
 	}
-	l.nextTokenAt = now.Add(l.interval())
+	l.nextTokenAt = controlplane.IndefiniteDelayEnd
+	if l.rate > 0 {
+		l.nextTokenAt = now.Add(l.interval())
+	}
 	return true
 }
 
@@ -421,7 +428,7 @@ const disabledLimiterReportedQPS fixedPointDecimal = 1_000_000
 // ignoresChangeTo reports whether the limiter is disabled and would stay disabled if it were set to rate; see
 // disabledLimiterReportedQPS.
 func (l *evictionLimiter) ignoresChangeTo(rate fixedPointDecimal) bool {
-	return l.rate <= 0 && rate == disabledLimiterReportedQPS
+	return l.isDisabled && rate == disabledLimiterReportedQPS
 }
 
 // setRate changes the limiter's rate. An empty bucket stays empty.
@@ -431,7 +438,8 @@ func (l *evictionLimiter) setRate(now sim.Time, rate fixedPointDecimal) {
 	}
 	empty := !l.tryAccept(now)
 	*l = evictionLimiter{rate: rate}
-	if empty && rate > 0 {
+	l.isDisabled = rate <= 0
+	if empty || l.isDisabled {
 		l.tryAccept(now)
 	}
 }
