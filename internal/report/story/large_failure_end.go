@@ -355,7 +355,8 @@ func (l *LargeFailure) isAutoscalingDelayed(run *RunRecord, began sim.Time) bool
 // describeUnfinished returns a warning if the run may have ended before the node and pod counts settled, and "" otherwise.
 func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, began sim.Time) string {
 	setting := "duration"
-	if m.run.Scenario != nil && m.run.Scenario.HasParam("for") {
+	// The scenario of a dump always has the parameter "for", but refuses it unless a step loses or drains something.
+	if s := m.run.Scenario; s != nil && s.HasParam("for") && len(s.Steps) > 0 {
 		setting = "for"
 	}
 	end := FormatClock(m.run.Duration)
