@@ -284,3 +284,18 @@ func TestPodAffinityIsNamedIfItExcludesAllRemainingNodes(t *testing.T) {
 	require.Len(t, reasons, 1)
 	assert.Equal(t, whatif.RulePodAffinity, reasons[0].Rule)
 }
+
+func TestNodesCanBeAddedWhicheverRackIsLost(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 a2", "", "")
+	o.replaceFirst("hostname: a1,", "hostname: a1, rack: first,")
+	o.replaceFirst("hostname: a2,", "hostname: a2, rack: second,")
+	o.addPods("ReplicaSet", "web", "a1 a2", "cpu: 3", "")
+	cluster := runBaseline(t, o.parse(t))
+	for _, target := range []string{"rack=first", "rack=second"} {
+		result, err := whatif.MeasureCapacity(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: target}, time.Minute, nil)
+		require.NoError(t, err)
+		assert.Equal(t, 1, result.Capacity.ExtraNodesNeeded, target)
+		assert.Empty(t, result.Capacity.Obstacles, target)
+	}
+}

@@ -138,13 +138,14 @@ func (p *podBinPacker) buildTemplates() {
 	zones = slices.Compact(slices.Sorted(slices.Values(zones)))
 	for i, pool := range p.dump.PoolsToCopy() {
 		for _, zone := range zones {
-			o := &nodeTemplate{poolIndex: i, original: pool.Nodes[0]}
-			for _, node := range slices.Backward(pool.Nodes) {
-				if dump.ZoneOf(node) == zone {
-					o.original, o.nodeCount = node, o.nodeCount+1
-				}
-			}
-			if zone == "" && o.nodeCount == 0 {
+			inZone := slices.DeleteFunc(slices.Clone(pool.Nodes), func(node *corev1.Node) bool { return dump.ZoneOf(node) != zone })
+			o := &nodeTemplate{poolIndex: i, nodeCount: len(inZone)}
+			switch {
+			case len(inZone) > 0:
+				o.original = p.chooseNodeToCopy(inZone)
+			case zone != "":
+				o.original = p.chooseNodeToCopy(pool.Nodes)
+			default:
 				continue
 			}
 			o.NodeAddition = NodeAddition{TemplateNode: o.original.Name, Pool: pool.Name, Zone: zone}
@@ -167,6 +168,17 @@ func (p *podBinPacker) buildTemplates() {
 			p.nodeTemplates = append(p.nodeTemplates, o)
 		}
 	}
+}
+
+// chooseNodeToCopy returns the first of the nodes that lacks the labels by which the disruption selects nodes, such as that of a lost rack.
+// If all have them, it returns the first node.
+func (p *podBinPacker) chooseNodeToCopy(nodes []*corev1.Node) *corev1.Node {
+	for _, node := range nodes {
+		if !dump.MatchesLabelTarget(node, p.disruption.Target) {
+			return node
+		}
+	}
+	return nodes[0]
 }
 
 // nodeFromTemplate returns a new Node for a template. Its allocatable resources come from the original's simulated

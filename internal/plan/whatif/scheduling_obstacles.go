@@ -137,7 +137,7 @@ func emptyNodeWithRoom(node *corev1.Node, requests fwk.Resource) *fwk.NodeInfo {
 // some candidate accepts it.
 func (p *podBinPacker) nearestMissRejection(pod *corev1.Pod) *fwk.Status {
 	filterNode := p.schedulerFilterFor(pod)
-	closest := fwk.NewStatus(fwk.Unschedulable, "", "no zone is left in which nodes could be added")
+	closest := fwk.NewStatus(fwk.Unschedulable, "", "no node can be added, because a copy of any node would be lost too")
 	for _, o := range p.nodeTemplates {
 		s := filterNode(o.nodeInfo)
 		if s == nil {
