@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/plan/whatif"
+	"ksim/internal/scenario"
 )
 
 // replaceFirst edits the first match in the YAML that has been added so far.
@@ -21,8 +22,10 @@ func (b *dumpBuilder) replaceFirst(old, replacement string) {
 
 func (b *dumpBuilder) lose(t *testing.T, target string, length time.Duration) *whatif.DisruptionResult {
 	t.Helper()
-	cluster := runBaseline(t, b.parse(t))
-	result, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: target}, length, nil)
+	cluster := scenario.CopyOfDump(b.parse(t))
+	baseline, err := whatif.RunBaseline(cluster, "", length, nil)
+	require.NoError(t, err)
+	result, err := whatif.Simulate(cluster, baseline, whatif.Disruption{Action: "lose", Target: target}, length, nil)
 	require.NoError(t, err)
 	return result
 }
@@ -80,4 +83,45 @@ func TestALossIsNotBlamedForANodeThatWasAlreadyLost(t *testing.T) {
 	capacity := o.loseZoneA(t)
 	assert.Empty(t, capacity.Obstacles)
 	assert.Zero(t, capacity.CPU.Requested)
+}
+
+// The pod of c1 is replaced two minutes before that of a1, and takes the last room.
+func TestReplacingThePodsOfAnAlreadyLostNodeIsNoRecovery(t *testing.T) {
+	for nodes, recovers := range map[string]bool{"c1 a1 b1": false, "c1 a1 b1 b2": true} { // any order: the cases are independent
+		var o dumpBuilder
+		o.addNodes(nodes, "", "")
+		o.replaceFirst(`status: "True"`, "status: Unknown")
+		o.addPods("ReplicaSet", "web", "c1 a1 b1", "cpu: 2", "")
+		result := o.lose(t, "zone/a", 8*time.Minute)
+		require.Len(t, result.Workloads, 1)
+		assert.Equal(t, recovers, result.Workloads[0].Recovers, nodes)
+		assert.Greater(t, result.Workloads[0].Below, 330.0, nodes)
+	}
+}
+
+func TestAPodThatWasStillStartingIsNoRecovery(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 b1", "", "")
+	o.addPods("ReplicaSet", "web", "b1 a1 b1", "", "")
+	o.replaceFirst("image: a,", "image: a, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 200},")
+	o.replaceFirst(`phase: Running, conditions: [{type: Ready, status: "True"}]`, "phase: Pending")
+	result := o.lose(t, "zone/a", 4*time.Minute)
+	require.Len(t, result.Workloads, 1)
+	assert.False(t, result.Workloads[0].Recovers)
+}
+
+func TestRegainingPodsIsNoEffectOfALoss(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("c1 a1 b1", "", "")
+	o.replaceFirst(`status: "True"`, "status: Unknown")
+	o.addPods("ReplicaSet", "web", "c1 b1", "", "")
+	assert.Empty(t, o.lose(t, "zone/a", 8*time.Minute).Workloads)
+}
+
+func TestAZoneInSeveralRegionsIsPointedOut(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 b1 a2", "", "")
+	assert.NotContains(t, fmt.Sprint(o.parse(t).Assumed), "region")
+	o.replaceFirst("labels: {", "labels: {topology.kubernetes.io/region: east, ")
+	assert.Contains(t, fmt.Sprint(o.parse(t).Assumed), "differ in their region label (a)")
 }

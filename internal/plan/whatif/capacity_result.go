@@ -284,10 +284,10 @@ func (cr *capacityResult) markPodStuck(pod *corev1.Pod, rule Rule, why string) {
 	cr.addStuckPod(&pod.Spec, cr.obstacleForPod(pod, rule, why))
 }
 
-// isReadyInBaseline reports whether all pods of a pod's workload stay ready when nothing is lost.
+// isReadyInBaseline reports whether all pods of a pod's workload stay or become ready when nothing is lost.
 func (lr *nodeLossRun) isReadyInBaseline(pod *corev1.Pod) bool {
 	w := lr.byController[lr.controllerOf(pod)]
-	return w != nil && w.Wanted == w.Replicas
+	return w != nil && w.Wanted+w.Regained == w.Replicas
 }
 
 // preemptedPods returns the pods that ran before the loss and that the scheduler has preempted since.

@@ -45,6 +45,9 @@ func (v *inventory) classify(c *workloadCandidate) {
 			c.whyNotExamined = "its rollout is still in progress, and takes pods away even without a loss"
 		} else if c.Wanted < c.Replicas {
 			c.Missing = v.whyPodsAreMissing(c)
+			if stats := v.byName[c.Name]; !stats.hasLostPod {
+				c.Regained = min(stats.readyPods, c.Replicas) - c.Wanted
+			}
 		}
 	}
 }

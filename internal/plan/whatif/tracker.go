@@ -25,6 +25,8 @@ type Tracker struct {
 	lastServingUID         map[api.Key]types.UID        // the pod that most recently served under each name
 	workloadByPodTraceName map[string]*workloadStats    // the workload of each pod that has served at any time
 	podsAtStart            map[types.UID]*corev1.Pod
+	hasServed              map[types.UID]bool // the pods that have begun to serve during the run; only for workloads that regain pods
+	isStranded             map[types.UID]bool // the pods that still await eviction from a node that was already lost at the start
 	machinePoweredOn       map[string]bool
 	unreachableMachines    []string            // machines that count as powered off
 	sideOfMachine          map[string]linkSide // nil unless SetBrokenLink has been called
@@ -44,7 +46,8 @@ type workloadStats struct {
 	*Workload
 	readyPods, minReadyPods int
 	// wantedAtStart and expectedPods are the numbers of ready pods below which the workload is degraded, at the start of the run and now.
-	// expectedPods drops for each pod that needs no replacement: a DaemonSet pod on a lost node, or a completed pod.
+	// expectedPods drops for each pod that needs no replacement: a DaemonSet pod on a lost node, or a completed pod. It rises for each pod
+	// that the workload regains; see noteRegainedPod.
 	wantedAtStart, expectedPods int
 	downAtStart                 bool
 	daemonNodes                 []string // the surviving nodes on which a DaemonSet had a ready pod
@@ -53,6 +56,9 @@ type workloadStats struct {
 	failedDependencies          []string // the dependencies that have been down at some point in the run
 	degradedTime, downtime      time.Duration
 	sideEffect                  string // see DegradedWorkload.SideEffect
+	hasLostPod                  bool   // a pod has stopped serving during the run
+	podsToRegain                int    // how many of Workload.Regained have not become ready yet
+	awaitedReplacements         int    // how many evicted pods of already lost nodes have no ready replacement yet
 }
 
 // NewTracker starts tracking a run just before its fault. The caller must call Update after each step of the run.
@@ -61,6 +67,7 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	t := &Tracker{controllerIndex: newControllerIndex(state), run: r, baseline: b, byName: map[string]*workloadStats{},
 		byController: map[string]*workloadStats{}, podsAtStart: map[types.UID]*corev1.Pod{}, machinePoweredOn: map[string]bool{},
 		lastServingUID: map[api.Key]types.UID{}, workloadByPodTraceName: map[string]*workloadStats{},
+		hasServed: map[types.UID]bool{}, isStranded: map[types.UID]bool{},
 		lastChangeCounters: *state.ChangeCounters(), now: r.Now(), countedUntil: r.Now(), lastPodChange: r.Now()}
 	for i := range b.Workloads {
 		w := &workloadStats{Workload: &b.Workloads[i]}
@@ -73,6 +80,9 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	t.recountReadyPods()
 	for _, pod := range listObjects[*corev1.Pod](state, api.Pods) {
 		t.podsAtStart[pod.UID] = pod
+		if node := pod.Spec.NodeName; node != "" && !t.machinePoweredOn[node] && pod.DeletionTimestamp == nil {
+			t.isStranded[pod.UID] = true
+		}
 		if w := t.workloadByServingPod[pod.UID]; w != nil && ownedBy(pod, "DaemonSet") {
 			w.daemonNodes = append(w.daemonNodes, pod.Spec.NodeName)
 		}
@@ -82,8 +92,9 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 		w.downAtStart = w.readyPods < max(w.Quorum, 1)
 		// Pods may be placed differently than in the baseline run, so that fewer fit. Do not attribute that to the fault.
 		if !w.downAtStart {
-			w.wantedAtStart = min(w.Wanted, w.readyPods)
+			w.wantedAtStart = min(w.Wanted+w.Regained, w.readyPods)
 		}
+		w.podsToRegain = w.Regained - max(w.wantedAtStart-w.Wanted, 0)
 		w.expectedPods = w.wantedAtStart
 		w.minReadyPods = w.wantedAtStart
 	}
@@ -189,15 +200,21 @@ func (t *Tracker) applyPodChanges() {
 		return
 	}
 	for _, c := range changes {
+		pod, exists := c.New.(*corev1.Pod)
 		if c.Old != nil {
 			if w := t.workloadByServingPod[c.Old.GetUID()]; w != nil {
 				w.readyPods--
+				w.hasLostPod = w.hasLostPod || !exists || !isServing(pod)
 				delete(t.workloadByServingPod, c.Old.GetUID())
 				t.noteSideEffect(w, c.New)
 			}
+			if !exists || pod.DeletionTimestamp != nil {
+				t.noteDeletedPod(c.Old.(*corev1.Pod))
+			}
 		}
-		if pod, ok := c.New.(*corev1.Pod); ok {
+		if exists {
 			t.countIfServing(pod)
+			t.noteRegainedPod(pod)
 			t.noteCompletion(c.Old, pod)
 		}
 	}

@@ -10,6 +10,9 @@ type Workload struct {
 	Name     string `json:"name"`     // kind/namespace/name, such as deployment/shop/orders
 	Replicas int    `json:"replicas"` // number of pods that the workload should have
 	Wanted   int    `json:"wanted"`   // number of pods that are ready when nothing is lost
+	// Regained is the number of further pods that become ready later when nothing is lost, such as the replacements of those on a node
+	// that was already lost.
+	Regained int `json:"regained,omitempty"`
 	// Missing says why Wanted is less than Replicas, and is empty otherwise.
 	Missing string       `json:"missing,omitempty"`
 	Quorum  int          `json:"quorum"` // number of ready pods below which the workload is down; 0 if one pod is enough

@@ -55,6 +55,20 @@ func (d *Dump) stripRuntimeState(notes *caveatSet) {
 			notes.addUnmodeledKind(api.ResourceOf(obj), obj)
 		}
 	}
+	d.noteZonesInSeveralRegions(notes)
+}
+
+// noteZonesInSeveralRegions records the zones whose nodes disagree about their region, for example because some lack that label.
+func (d *Dump) noteZonesInSeveralRegions(notes *caveatSet) {
+	regionByZone := map[string]string{}
+	for _, node := range objectsOfType[*corev1.Node](d.objectStore) {
+		zone := api.ZoneOfNode(node)
+		if region, isKnown := regionByZone[zone.Zone]; isKnown && region != zone.Region && zone.Zone != "" {
+			notes.assume("zones whose nodes differ in their region label (%s) are lost as a whole. Kubernetes counts each region's part as "+
+				"a zone of its own when it limits evictions; the report calls every part by the zone's name", zone.Zone)
+		}
+		regionByZone[zone.Zone] = zone.Region
+	}
 }
 
 // isInvalidWorkload applies defaults to an object and reports whether it is a workload or autoscaler that its controller could
