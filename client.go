@@ -61,7 +61,8 @@ func (c *Client) List(example Object, namespace string, selector labels.Selector
 	return objects, nil
 }
 
-// Create creates obj, and overwrites it with what the API server has stored.
+// Create creates obj, and overwrites it with what the API server has stored. If obj has containers whose programs ksim does not run, such
+// as those of most Jobs, a [Notice] says what is assumed about them.
 func (c *Client) Create(obj Object) error { return c.sendWriteRequest(api.Create, "", obj) }
 
 // Update replaces the stored object with obj, and overwrites obj with the result. It fails with a conflict if obj's
@@ -105,6 +106,12 @@ func (c *Client) sendWriteRequest(verb api.Verb, subresource string, obj Object)
 	})
 	if err != nil {
 		return err
+	}
+	if verb == api.Create {
+		// kubectl prints these as warnings, but a controller has no output.
+		for _, warning := range c.controller.images.SimulationWarningsFor(response.Object) {
+			c.controller.process.ReportUnmodeled(warning, "")
+		}
 	}
 	deepCopyInto(obj, response.Object)
 	return nil

@@ -20,6 +20,7 @@ import (
 	"ksim/sim/cluster/spec"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell"
 )
 
@@ -211,7 +212,8 @@ func installController(cluster shell.Cluster, c Controller) *controllerStatus {
 			return
 		}
 		process := machine.StartProcess(c.Name, func(process *hardware.Process) {
-			running := &controllerProcess{Controller: c, status: status, process: process, api: cluster.Client(process, config), release: release}
+			running := &controllerProcess{Controller: c, status: status, process: process, api: cluster.Client(process, config), release: release,
+				images: cluster.Registry()}
 			process.Go("main", running.main)
 		})
 		process.Wait(process.Scope().Kernel().Root(), func(hardware.ExitStatus) { status.forgetProcess() })
@@ -231,6 +233,7 @@ type controllerProcess struct {
 	status          *controllerStatus
 	process         *hardware.Process
 	api             api.Client
+	images          *containerd.ImageRegistry
 	release         *api.Release    // the release of the API servers at the latest discovery
 	customResources []*api.Resource // the custom resources that were served at the latest discovery
 	queue           *controlplane.WorkQueue[api.Key]

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -296,6 +297,18 @@ func startWithClient(t *testing.T, settings ...string) (cluster *ksim.Cluster, u
 		require.NoError(t, cluster.Advance(3*time.Second))
 		require.Nil(t, pending)
 	}
+}
+
+func TestAControllersJobThatIsNotSimulatedGivesANotice(t *testing.T) {
+	cluster, use := startWithClient(t)
+	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "migrate"}}
+	job.Spec.Template.Spec = corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever,
+		Containers: []corev1.Container{{Name: "main", Image: "example", Command: []string{"/migrate"}}}}
+	use(func(c *ksim.Client) { assert.NoError(t, c.Create(job)) })
+	notices, err := cluster.Unmodeled()
+	require.NoError(t, err)
+	require.Len(t, notices, 1)
+	assert.Contains(t, notices[0].What, "ksim does not run migrate")
 }
 
 func namedWidget(name string) *unstructured.Unstructured {

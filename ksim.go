@@ -39,8 +39,8 @@ type scenarioHandle = load.ScenarioHandle
 // Load reads a scenario. nameOrPath is one of:
 //
 //   - the name of a built-in scenario, as "ksim list --all" prints it;
-//   - "sandbox", an empty cluster of three control plane nodes and three workers, or "playground", which also has a web
-//     application and traffic;
+//   - "sandbox", a cluster of three control plane nodes and three workers that runs only CoreDNS and kube-proxy, or
+//     "playground", which instead runs a web application with traffic;
 //   - the path of a scenario file, of Kubernetes manifests, or of a dump of a real cluster. The path "-" means the
 //     standard input of the process.
 //

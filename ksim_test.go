@@ -218,6 +218,16 @@ func TestEvalDoesNotAffectTheSimulation(t *testing.T) {
 	assert.Equal(t, drive("true"), drive(`nodes["worker-1"].ready == "True" && traffic["writes"].failed == 0`))
 }
 
+func TestEvalRefusesAKindInPlaceOfANamespace(t *testing.T) {
+	cluster := startTestCluster(t, ksim.Options{})
+	const condition = `podsOf("deploy/web").size() == 0`
+	_, err := cluster.Eval(condition)
+	require.ErrorContains(t, err, "not a kind")
+	mustExec(t, cluster, "kubectl create namespace deploy; sleep 1")
+	_, err = cluster.Eval(condition)
+	assert.NoError(t, err)
+}
+
 func TestExecPreservesShellState(t *testing.T) {
 	cluster := startTestCluster(t, ksim.Options{})
 	mustExec(t, cluster, "name=value")

@@ -15,6 +15,7 @@ import (
 	"ksim/internal/scenario/condition"
 	"ksim/internal/scenario/source"
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/gateway"
@@ -178,11 +179,28 @@ func (r *ScenarioRun) EvaluateCondition(text string) (bool, error) {
 	if len(issues) > 0 {
 		return false, errors.New(issues[0].Message)
 	}
+	for _, workload := range cond.MentionedWorkloads {
+		if err := r.checkWorkloadName(workload.Name); err != nil {
+			return false, err
+		}
+	}
 	value, _ := cond.Evaluate(r.conditionObserver)
 	if value.Err != "" {
 		return false, errors.New(value.Err)
 	}
 	return value.Holds, nil
+}
+
+// checkWorkloadName returns an error if an argument of podsOf begins with a kind, as in kubectl, and no namespace has that name.
+func (r *ScenarioRun) checkWorkloadName(name string) error {
+	prefix, plain, hasPrefix := strings.Cut(name, "/")
+	if !hasPrefix || !slices.Contains(scenario.PodControllers(), api.ResourceFor(prefix)) {
+		return nil
+	}
+	if slices.ContainsFunc(r.Cluster.World().Objects(api.Namespaces), func(ns api.Object) bool { return ns.GetName() == prefix }) {
+		return nil
+	}
+	return fmt.Errorf("podsOf(%q): the word before the slash is a namespace, not a kind: did you mean %s?", name, plain)
 }
 
 // ConditionError returns why a valid condition cannot be evaluated at the moment. It returns "" if it can, or if the condition only looks up
