@@ -53,15 +53,16 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 	for _, c := range m.run.TaintChanges {
 		taints[c.Name] = c
 	}
-	for node := range hit { // any order: the loop only checks whether any node's readiness or taint is about to change
+	for node := range hit { // any order: the loop only checks whether any node's readiness is about to change
 		state := m.At(NodeChange, node, end).State
 		isUnnoticed := m.At(PowerChange, node, end).State == MachineDown && state == NodeReady && hasController
 		isComingBack := state != NodeReady && m.hasJustStarted(node, end)
-		// Tainting a queued node changes no count if it already has a NoExecute taint, such as out-of-service.
-		awaitsTaint := nodesAreQueued && (state == NodeUnknown || state == NodeNotReady) && taints[node].State != NodeTainted
-		if isUnnoticed || isComingBack || awaitsTaint {
+		if isUnnoticed || isComingBack {
 			return true
 		}
+	}
+	if nodesAreQueued && m.hasLostNodeWithoutTaint(taints, end) {
+		return true
 	}
 	if !hasController {
 		return false
@@ -84,6 +85,18 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 		}
 	}
 	return false
+}
+
+// hasLostNodeWithoutTaint reports whether a node is not Ready at time t and has no NoExecute taint, not even a custom one. It includes the
+// nodes that were lost before time zero. taints holds the latest taint change of each node.
+func (r *runIndex) hasLostNodeWithoutTaint(taints map[string]StateChange, t sim.Time) bool {
+	return slices.ContainsFunc(r.run.Changes, func(c StateChange) bool {
+		if c.Kind != NodeChange || taints[c.Name].State == NodeTainted {
+			return false
+		}
+		state := r.At(NodeChange, c.Name, t).State
+		return state == NodeUnknown || state == NodeNotReady
+	})
 }
 
 // hasJustStarted reports whether a machine was powered on during the scenario, less than progressTimeout before t.
