@@ -100,14 +100,17 @@ func TestReplacingThePodsOfAnAlreadyLostNodeIsNoRecovery(t *testing.T) {
 }
 
 func TestAPodThatWasStillStartingIsNoRecovery(t *testing.T) {
-	var o dumpBuilder
-	o.addNodes("a1 b1", "", "")
-	o.addPods("ReplicaSet", "web", "b1 a1 b1", "", "")
-	o.replaceFirst("image: a,", "image: a, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 200},")
-	o.replaceFirst(`phase: Running, conditions: [{type: Ready, status: "True"}]`, "phase: Pending")
-	result := o.lose(t, "zone/a", 4*time.Minute)
-	require.Len(t, result.Workloads, 1)
-	assert.False(t, result.Workloads[0].Recovers)
+	// The first pod is the one that is starting. b1 has room for two pods, so one stays missing.
+	for _, nodes := range []string{"b1 a1 b1", "a1 a1 b1"} {
+		var o dumpBuilder
+		o.addNodes("a1 b1", "", "")
+		o.addPods("ReplicaSet", "web", nodes, "cpu: 2", "")
+		o.replaceFirst("image: a,", "image: a, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 200},")
+		o.replaceFirst(`phase: Running, conditions: [{type: Ready, status: "True"}]`, "phase: Pending")
+		result := o.lose(t, "zone/a", 10*time.Minute)
+		require.Len(t, result.Workloads, 1)
+		assert.False(t, result.Workloads[0].Recovers, nodes)
+	}
 }
 
 func TestRegainingPodsIsNoEffectOfALoss(t *testing.T) {

@@ -50,7 +50,7 @@ func (sc *sentenceCheck) blocksEviction(reason string, p *corev1.Pod) bool {
 	case "all nodes are NotReady, which stops all evictions":
 		lost, all = s.countLostNodes(func(*corev1.Node) bool { return true })
 		return lost == all
-	case "node-eviction-rate is 0, which lets only one node per zone through":
+	case "node-eviction-rate is 0, and its zone has used up its one eviction (possibly while a node joined)":
 		return sc.managerNumber("node-eviction-rate", 0.1) == 0
 	case "Kubernetes does not resume suspended evictions at a rate of exactly 1":
 		return sc.managerNumber("node-eviction-rate", 0.1) == 1 || secondaryRate == 1

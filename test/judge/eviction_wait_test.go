@@ -110,6 +110,7 @@ func TestEvictionLimitsAreKnownBeforeThePodEvictionTimeout(t *testing.T) {
 	unhealthy := simulateYAML(t, "cluster: {kubernetes: v1.12, workers: 3}"+steps)
 	assert.Contains(t, whyText(t, unhealthy, "pod/web", unhealthy.Duration), "(unhealthy-zone-threshold)")
 	assert.NotContains(t, unwrappedReport(unhealthy), "due for eviction")
-	halted := simulateYAML(t, "cluster: {kubernetes: v1.12, workers: 1, flags: {kube-controller-manager: {node-eviction-rate: 0}}}"+steps)
-	assert.NotContains(t, unwrappedReport(halted), "due for eviction")
+	// A rate of 0 still lets the first node through.
+	rateZero := simulateYAML(t, "cluster: {kubernetes: v1.12, workers: 1, flags: {kube-controller-manager: {node-eviction-rate: 0}}}"+steps)
+	assert.Contains(t, unwrappedReport(rateZero), "due for eviction")
 }

@@ -81,7 +81,8 @@ func TestJudgeRejectsFalsifiedLastingProblems(t *testing.T) {
 		{together, loseMost, " (unhealthy-zone-threshold)", ", and secondary-node-eviction-rate is 0"},
 		{large + "0", loseMost, ", and secondary-node-eviction-rate is 0", " (unhealthy-zone-threshold)"},
 		{large + "0.0001", loseMost, ", which slows evictions down (secondary-node-eviction-rate)", " (unhealthy-zone-threshold)"},
-		{"node-eviction-rate: 0", "fault crash worker-1 worker-2", "node-eviction-rate is 0, which lets only one node per zone through",
+		{"node-eviction-rate: 0", "fault crash worker-1 worker-2",
+			"node-eviction-rate is 0, and its zone has used up its one eviction (possibly while a node joined)",
 			"all nodes are NotReady, which stops all evictions"},
 		{"controllers: '*,-taint-eviction-controller'", "fault crash worker-1", "taint-eviction-controller is disabled", "taint is tolerated forever"},
 	} {

@@ -53,24 +53,32 @@ func countReplicas(state truth.ActualClusterState) []replicaCount {
 	return counts
 }
 
-// fewestReadyPods continues a run without a failure for the given time. It returns the lowest number of ready pods of each
-// controller, by the controller's name.
-func fewestReadyPods(r *runner.ScenarioRun, length time.Duration) (map[string]int, error) {
+// reliablyReadyPods continues a run without a failure for the given time. It returns how many ready pods each controller can be expected
+// to have, by the controller's name. That is the last number if it has never dropped, and otherwise the lowest.
+func reliablyReadyPods(r *runner.ScenarioRun, length time.Duration) (map[string]int, error) {
 	const interval = 10 * time.Second // Poll as often as the shortest CrashLoopBackOff delay, so that a crashing container is not missed.
 	end := r.Now() + length
 	r.EndAfter(length + interval)
-	fewest := map[string]int{}
+	fewest, latest, hasDropped := map[string]int{}, map[string]int{}, map[string]bool{}
 	for at := r.Now(); at <= end; at += interval {
 		if err := r.RunUntil(at); err != nil {
 			return nil, err
 		}
 		for _, count := range countReplicas(r.Cluster.World()) {
-			if before, seen := fewest[count.name()]; !seen || count.ready < before {
-				fewest[count.name()] = count.ready
+			name := count.name()
+			if before, seen := fewest[name]; !seen || count.ready < before {
+				fewest[name] = count.ready
 			}
+			hasDropped[name] = hasDropped[name] || count.ready < latest[name]
+			latest[name] = count.ready
 		}
 	}
-	return fewest, nil
+	for name, dropped := range hasDropped { // any order: each entry is set once
+		if dropped {
+			latest[name] = fewest[name]
+		}
+	}
+	return latest, nil
 }
 
 // recoveryRule says when a cluster has recovered from the upgrade of a node: its control plane works, and every controller has
@@ -83,10 +91,10 @@ type recoveryRule struct {
 }
 
 // newRecoveryRule determines how many ready pods each controller needs for the cluster to count as recovered. It does so by continuing r, a
-// run without a fault, for observeFor. A controller that lacks ready pods during that time, or is listed in scaledUp, needs only the lowest
-// number that was observed for it.
+// run without a fault, for observeFor. A controller that lacks ready pods during that time, or is listed in scaledUp, needs only the
+// number that reliablyReadyPods finds.
 func newRecoveryRule(r *runner.ScenarioRun, observeFor time.Duration, scaledUp []string) (*recoveryRule, error) {
-	fewest, err := fewestReadyPods(r, observeFor)
+	reliable, err := reliablyReadyPods(r, observeFor)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +105,7 @@ func newRecoveryRule(r *runner.ScenarioRun, observeFor time.Duration, scaledUp [
 			rule.resources = append(rule.resources, resource)
 			rule.exceptions[resource] = map[string]int{}
 		}
-		if required := fewest[count.name()]; required < count.desired || slices.Contains(scaledUp, count.name()) {
+		if required := reliable[count.name()]; required < count.desired || slices.Contains(scaledUp, count.name()) {
 			rule.exceptions[resource][api.KeyOf(count.controller).String()] = required
 		}
 	}

@@ -3,6 +3,7 @@ package whatif
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -200,6 +201,10 @@ func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 	isTainted := unreachableTaint(nodes[i], corev1.TaintEffectNoExecute) != nil
 	limit, isWaiting := t.lastEvictionLimit(nodes[i])
 	switch {
+	case !isTainted && isWaiting && limit == controlplane.LimitNodeEviction && t.isRateZero("node-eviction-rate"):
+		return "no further pods are evicted, because a node-eviction-rate of 0 lets only one node per zone through"
+	case !isTainted && isWaiting && limit == controlplane.LimitSecondaryNodeEviction && t.isRateZero("secondary-node-eviction-rate"):
+		return "no pods are evicted while most nodes of a large zone are lost, because secondary-node-eviction-rate is 0"
 	case !isTainted && isWaiting:
 		return describeEvictionLimit(limit)
 	case !isTainted || toleration == nil:
@@ -210,6 +215,12 @@ func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 		why += "; its node was tainted late, because " + describeEvictionLimit(limit)
 	}
 	return why + t.describeLongGracePeriod("; its node was marked NotReady late, because ")
+}
+
+// isRateZero reports whether the controller manager has a flag with the given name, and its value is 0 or less.
+func (t *Tracker) isRateZero(flag string) bool {
+	rate, err := strconv.ParseFloat(t.run.Scenario.Spec.FlagValue("kube-controller-manager", flag), 64)
+	return err == nil && rate <= 0
 }
 
 // describeLongGracePeriod returns the introduction followed by the cluster's node monitor grace period, or "" if that is not longer than

@@ -26,7 +26,7 @@ type Tracker struct {
 	workloadByPodTraceName map[string]*workloadStats    // the workload of each pod that has served at any time
 	podsAtStart            map[types.UID]*corev1.Pod
 	hasServed              map[types.UID]bool // the pods that have begun to serve during the run; only for workloads that regain pods
-	isStranded             map[types.UID]bool // the pods that still await eviction from a node that was already lost at the start
+	isMissingSinceStart    map[types.UID]bool // the pods that existed at the start, have never served, and have not been deleted
 	machinePoweredOn       map[string]bool
 	unreachableMachines    []string            // machines that count as powered off
 	sideOfMachine          map[string]linkSide // nil unless SetBrokenLink has been called
@@ -58,7 +58,7 @@ type workloadStats struct {
 	sideEffect                  string // see DegradedWorkload.SideEffect
 	hasLostPod                  bool   // a pod has stopped serving during the run
 	podsToRegain                int    // how many of Workload.Regained have not become ready yet
-	awaitedReplacements         int    // how many evicted pods of already lost nodes have no ready replacement yet
+	awaitedReplacements         int    // how many pods that never served have been deleted, and have no ready replacement yet
 }
 
 // NewTracker starts tracking a run just before its fault. The caller must call Update after each step of the run.
@@ -67,7 +67,7 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	t := &Tracker{controllerIndex: newControllerIndex(state), run: r, baseline: b, byName: map[string]*workloadStats{},
 		byController: map[string]*workloadStats{}, podsAtStart: map[types.UID]*corev1.Pod{}, machinePoweredOn: map[string]bool{},
 		lastServingUID: map[api.Key]types.UID{}, workloadByPodTraceName: map[string]*workloadStats{},
-		hasServed: map[types.UID]bool{}, isStranded: map[types.UID]bool{},
+		hasServed: map[types.UID]bool{}, isMissingSinceStart: map[types.UID]bool{},
 		lastChangeCounters: *state.ChangeCounters(), now: r.Now(), countedUntil: r.Now(), lastPodChange: r.Now()}
 	for i := range b.Workloads {
 		w := &workloadStats{Workload: &b.Workloads[i]}
@@ -80,8 +80,8 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	t.recountReadyPods()
 	for _, pod := range listObjects[*corev1.Pod](state, api.Pods) {
 		t.podsAtStart[pod.UID] = pod
-		if node := pod.Spec.NodeName; node != "" && !t.machinePoweredOn[node] && pod.DeletionTimestamp == nil {
-			t.isStranded[pod.UID] = true
+		if t.workloadByServingPod[pod.UID] == nil && pod.DeletionTimestamp == nil && !hasEnded(pod) {
+			t.isMissingSinceStart[pod.UID] = true
 		}
 		if w := t.workloadByServingPod[pod.UID]; w != nil && ownedBy(pod, "DaemonSet") {
 			w.daemonNodes = append(w.daemonNodes, pod.Spec.NodeName)

@@ -1,7 +1,6 @@
 package story
 
 import (
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -129,10 +128,6 @@ func (r *runIndex) countPodsDueForEviction() int {
 	for _, c := range r.run.TaintChanges {
 		isTainted[c.Name] = c.State == NodeTainted
 	}
-	// Check for a zero eviction rate directly. Up to v1.12, the rate limit applies only after pod-eviction-timeout, so evictionBlocker cannot
-	// detect it before then.
-	rate, _ := r.run.Scenario.Setting("node-eviction-rate")
-	isRateZero := rate.Value != "" && !isPositive(json.Number(rate.Value))
 	return len(filter(r.run.Pods, func(p *PodLifecycle) bool {
 		switch state := r.At(NodeChange, p.Node, end).State; {
 		case !p.Exists() || p.IsTerminating():
@@ -140,7 +135,7 @@ func (r *runIndex) countPodsDueForEviction() int {
 		case isTainted[p.Node]:
 			return r.hasEvictionTimer(p, end, end)
 		case state == NodeNotReady || state == NodeUnknown:
-			return p.willBeEvictedIfNodeStays(state) && r.evictionBlocker(p, end) == "" && !isRateZero && !r.isInUnhealthyZone(p.Node, end)
+			return p.willBeEvictedIfNodeStays(state) && r.evictionBlocker(p, end) == "" && !r.isInUnhealthyZone(p.Node, end)
 		}
 		return false
 	}))

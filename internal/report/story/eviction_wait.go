@@ -47,7 +47,8 @@ func (r *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 	case limit.Kind == controlplane.LimitSecondaryNodeEviction:
 		return "is not evicted yet: too many nodes in " + limit.Subject + " are NotReady, which slows evictions down (secondary-node-eviction-rate)"
 	case limit.Kind == controlplane.LimitNodeEviction && limit.haltsEvictions():
-		return "is not evicted: node-eviction-rate is 0, which lets only one node per zone through"
+		return "is not evicted: node-eviction-rate is " + limit.Flags["node-eviction-rate"].String() +
+			", and its zone has used up its one eviction (possibly while a node joined)"
 	}
 	return ""
 }

@@ -89,7 +89,16 @@ func (d *Dump) copyFlags(in *installation, notes *caveatSet) map[string][]spec.F
 			copied[program] = flags
 		}
 	}
+	if slices.ContainsFunc(copied[controllerManager], isZeroEvictionRate) {
+		notes.assume("with %s=0, the controller manager evicts the pods of only one node per zone. The files do not show whether yours has "+
+			"already done so; if it has, the pods of a lost node are never replaced", "--node-eviction-rate")
+	}
 	return copied
+}
+
+func isZeroEvictionRate(flag spec.Flag) bool {
+	rate, err := strconv.ParseFloat(flag.Value, 64)
+	return flag.Name == "node-eviction-rate" && err == nil && rate == 0
 }
 
 // commonFlags returns those flags of a program that are listed in copyableFlagRanges, with their values on the first node for

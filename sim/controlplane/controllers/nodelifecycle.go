@@ -97,7 +97,7 @@ func newNodeLifecycleController(m *manager) *nodeLifecycleController {
 	nc.evictByTimeout = !m.release.TaintBasedEvictions && !m.kernel.Broken("eviction timeout") ||
 		m.release.PodEvictionTimeoutFlag && !m.options.EnableTaintManager
 	if m.options.NodeEvictionRate == 0 && m.release.ZeroEvictionRateOverflows {
-		m.process.ReportUnmodeled("node-eviction-rate 0 lets only one lost node per zone be evicted, as it does since v1.24",
+		m.process.ReportUnmodeled("node-eviction-rate 0 lets only one node per zone through, as it does since v1.24",
 			"earlier releases may have no limit at all: on amd64, v1.23 evicts from all lost nodes")
 	}
 	if m.release.TaintNodesByCondition {

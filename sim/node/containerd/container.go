@@ -167,6 +167,7 @@ func ImagePullError(image string) error {
 
 // PullImage pulls an image and returns how long the pull took.
 func (r *Runtime) PullImage(p *sim.Proc, image string, b ContainerBehavior) (time.Duration, error) {
+	r.reportRedirectedRegistry(image)
 	took := b.PullDuration
 	if took == 0 || r.images[image] {
 		took = r.randomLatency(r.options.Latencies.Pull)
@@ -224,7 +225,6 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config ContainerConfig) (*Contain
 			r.machine.ReportUnmodeled("a container restarts normally although the clock was set back to before its previous run",
 				"a real kubelet sorts the runs by their creation time, and may keep treating the container as dead")
 		}
-		r.reportRedirectedRegistry(config.Image)
 		c.pod = pod
 		pod.containers = append([]*Container{c}, pod.containers...)
 		r.markChanged()
