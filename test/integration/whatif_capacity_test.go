@@ -61,10 +61,7 @@ func (b *dumpBuilder) parse(t *testing.T) *dump.Dump {
 // after the evictions have finished.
 func (b *dumpBuilder) loseZoneA(t *testing.T) *whatif.Capacity {
 	t.Helper()
-	cluster := runBaseline(t, b.parse(t))
-	c, err := whatif.MeasureCapacity(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: "zone/a"}, time.Minute, nil)
-	require.NoError(t, err)
-	return c.Capacity
+	return b.capacityAfterLosing(t, "zone/a")
 }
 
 // TestFragmentedCapacityNeedsNewNodes uses nodes that have 3 CPUs left after their DaemonSet pod and so fit one 2-CPU
@@ -288,14 +285,70 @@ func TestPodAffinityIsNamedIfItExcludesAllRemainingNodes(t *testing.T) {
 func TestNodesCanBeAddedWhicheverRackIsLost(t *testing.T) {
 	var o dumpBuilder
 	o.addNodes("a1 a2", "", "")
-	o.replaceFirst("hostname: a1,", "hostname: a1, rack: first,")
-	o.replaceFirst("hostname: a2,", "hostname: a2, rack: second,")
+	o.labelNodes("a1", "rack: first")
+	o.labelNodes("a2", "rack: second")
 	o.addPods("ReplicaSet", "web", "a1 a2", "cpu: 3", "")
-	cluster := runBaseline(t, o.parse(t))
 	for _, target := range []string{"rack=first", "rack=second"} {
-		result, err := whatif.MeasureCapacity(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: target}, time.Minute, nil)
-		require.NoError(t, err)
-		assert.Equal(t, 1, result.Capacity.ExtraNodesNeeded, target)
-		assert.Empty(t, result.Capacity.Obstacles, target)
+		capacity := o.capacityAfterLosing(t, target)
+		assert.Equal(t, 1, capacity.ExtraNodesNeeded, target)
+		assert.Empty(t, capacity.Obstacles, target)
 	}
+}
+
+func (b *dumpBuilder) capacityAfterLosing(t *testing.T, target string) *whatif.Capacity {
+	t.Helper()
+	cluster := runBaseline(t, b.parse(t))
+	c, err := whatif.MeasureCapacity(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: target}, time.Minute, nil)
+	require.NoError(t, err)
+	return c.Capacity
+}
+
+// labelNodes gives the named nodes a label, such as "rack: r1".
+func (b *dumpBuilder) labelNodes(names, label string) {
+	for _, name := range strings.Fields(names) {
+		b.replaceFirst("hostname: "+name+",", "hostname: "+name+", "+label+",")
+	}
+}
+
+// One working node in zone a would stop its evictions, so that no pod would be Pending.
+func TestAddedNodesDoNotStopTheEvictionsOfALostZone(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 a2 a3 b1 b2 b3", "", "")
+	o.addPods("ReplicaSet", "web", "a1 a2 a3 b1 b2 b3", "cpu: 3", "")
+	capacity := o.capacityAfterLosing(t, "node/a1,node/a2,node/a3")
+	assert.Equal(t, 3, capacity.ExtraNodesNeeded)
+	assert.Empty(t, capacity.Obstacles)
+}
+
+func TestANodeCannotTakeItsRackOrRegionToAnotherZone(t *testing.T) {
+	const spread = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: DoNotSchedule, " +
+		"labelSelector: {matchLabels: {app: web}}}]"
+	for _, c := range []struct {
+		key, nodes, spec string
+		rule             whatif.Rule
+	}{
+		{"rack", "a1 b1", spread, whatif.RuleSpread},
+		{"topology.kubernetes.io/region", "a1", "nodeSelector: {topology.kubernetes.io/region: east}", whatif.RuleNodeAffinity},
+	} {
+		var o dumpBuilder
+		o.addNodes("a1 b1", "", "")
+		o.labelNodes("a1", c.key+": east")
+		o.labelNodes("b1", c.key+": west")
+		o.addPods("ReplicaSet", "web", c.nodes, "", c.spec)
+		capacity := o.loseZoneA(t)
+		assert.Zero(t, capacity.ExtraNodesNeeded, c.key)
+		require.Len(t, capacity.Obstacles, 1, c.key)
+		assert.Equal(t, c.rule, capacity.Obstacles[0].Rule)
+	}
+}
+
+func TestAPodIsNotBlamedIfItsWholePoolHasTheLostLabel(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 a2", "", "")
+	o.replaceFirst(`cpu: "4"`, `cpu: "16"`)
+	o.labelNodes("a1", "rack: first")
+	o.addPods("ReplicaSet", "web", "a1", "cpu: 8", "")
+	obstacles := o.capacityAfterLosing(t, "rack=first").Obstacles
+	require.Len(t, obstacles, 1)
+	assert.Equal(t, whatif.RuleNodePool, obstacles[0].Rule)
 }

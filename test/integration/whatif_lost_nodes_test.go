@@ -128,3 +128,29 @@ func TestAZoneInSeveralRegionsIsPointedOut(t *testing.T) {
 	o.replaceFirst("labels: {", "labels: {topology.kubernetes.io/region: east, ")
 	assert.Contains(t, fmt.Sprint(o.parse(t).Assumed), "differ in their region label (a)")
 }
+
+// If the plan went on with two of the three pods, it would drain b1 before the only other pod is ready.
+func TestMaintenanceWaitsForThePodsOfAnAlreadyLostNode(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("c1 a1 b1", "", "")
+	o.replaceFirst(`status: "True"`, "status: Unknown")
+	o.addPods("ReplicaSet", "web", "c1 a1 b1", "cpu: 2", "")
+	for range 3 {
+		o.replaceFirst("image: a,\n", "image: a, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 30},\n")
+	}
+	const poweredOff = 10 * time.Minute
+	cluster := scenario.CopyOfDump(o.parse(t))
+	baseline, err := whatif.RunBaseline(cluster, "", poweredOff, nil)
+	require.NoError(t, err)
+	var drains []*whatif.DisruptionResult
+	for _, node := range []string{"node/a1", "node/b1"} {
+		drain, err := whatif.Simulate(cluster, baseline, whatif.Disruption{Action: "drain", Target: node}, poweredOff, nil)
+		require.NoError(t, err)
+		drains = append(drains, drain)
+	}
+	plan, err := whatif.PlanMaintenance(cluster, baseline, drains, poweredOff, nil)
+	require.NoError(t, err)
+	require.Len(t, plan.Workloads, 1)
+	assert.Zero(t, plan.Workloads[0].Down)
+	assert.True(t, plan.Workloads[0].Recovers)
+}

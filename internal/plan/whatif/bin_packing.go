@@ -39,6 +39,7 @@ type podBinPacker struct {
 	framework        *fwk.Framework
 	listers          *fwk.Listers
 	nodeTemplates    []*nodeTemplate
+	lostTemplates    []*nodeTemplate // the kinds of node that cannot be added, because they have a label by which the disruption selects nodes
 	packedExtraNodes []extraNode
 	addedNodeNames   map[string]bool // names of the nodes in added
 }
@@ -129,13 +130,7 @@ func objectGetterFor[T api.Object](s *nodeLossRun, resource *api.Resource) func(
 
 // buildTemplates creates a node template for each pool in each surviving zone.
 func (p *podBinPacker) buildTemplates() {
-	var zones []string
-	for _, node := range p.nodes {
-		if zone := dump.ZoneOf(node); !slices.Contains(strings.Split(p.disruption.Target, ","), "zone/"+zone) {
-			zones = append(zones, zone)
-		}
-	}
-	zones = slices.Compact(slices.Sorted(slices.Values(zones)))
+	zones := p.zonesForNewNodes()
 	for i, pool := range p.dump.PoolsToCopy() {
 		for _, zone := range zones {
 			inZone := slices.DeleteFunc(slices.Clone(pool.Nodes), func(node *corev1.Node) bool { return dump.ZoneOf(node) != zone })
@@ -156,18 +151,41 @@ func (p *podBinPacker) buildTemplates() {
 			}
 			o.nodeInfo = fwk.NewNodeInfo()
 			o.nodeInfo.SetNode(p.nodeFromTemplate(o, "(new)"))
-			// Skip a template whose new nodes would match the disruption's target and be lost, too.
-			if dump.MatchesLabelTarget(o.nodeInfo.Node(), p.disruption.Target) {
-				continue
-			}
 			for _, pod := range p.cache.Node(o.original.Name).Pods {
 				if ownedBy(pod.Pod, "DaemonSet") {
 					o.nodeInfo.AddPod(pod)
 				}
 			}
-			p.nodeTemplates = append(p.nodeTemplates, o)
+			if dump.MatchesLabelTarget(o.nodeInfo.Node(), p.disruption.Target) {
+				p.lostTemplates = append(p.lostTemplates, o)
+			} else {
+				p.nodeTemplates = append(p.nodeTemplates, o)
+			}
 		}
 	}
+}
+
+// maxLostNodesOfHealthyZone is the number of lost nodes up to which the node lifecycle controller never counts a zone as unhealthy.
+const maxLostNodesOfHealthyZone = 2
+
+// zonesForNewNodes returns the sorted zones to which nodes can be added. It leaves out those that the disruption names, and larger ones that
+// it hits entirely in another way. A few working nodes would make such a zone unhealthy instead of lost, which stops its evictions.
+func (p *podBinPacker) zonesForNewNodes() []string {
+	lostNodes, hasSurvivor := map[string]int{}, map[string]bool{}
+	var zones []string
+	for _, node := range p.nodes {
+		zone := dump.ZoneOf(node)
+		zones = append(zones, zone)
+		if p.machinePoweredOn[node.Name] {
+			hasSurvivor[zone] = true
+		} else {
+			lostNodes[zone]++
+		}
+	}
+	targets := strings.Split(p.disruption.Target, ",")
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(zones))), func(zone string) bool {
+		return slices.Contains(targets, "zone/"+zone) || !hasSurvivor[zone] && lostNodes[zone] > maxLostNodesOfHealthyZone
+	})
 }
 
 // chooseNodeToCopy returns the first of the nodes that lacks the labels by which the disruption selects nodes, such as that of a lost rack.

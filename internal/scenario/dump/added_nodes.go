@@ -15,6 +15,7 @@ import (
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
+	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
 // maxAddedNodes limits how many nodes can be added to a dump. It is the documented maximum size of a Kubernetes
@@ -104,7 +105,7 @@ var uncopiedLabelAndTaintKeys = []string{api.LabelControlPlane, "node-role.kuber
 	"DeletionCandidateOfClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption"}
 
 // CopyNode returns a new worker Node with the capacity, labels and taints of original. zone must be one of the
-// cluster's zones.
+// cluster's zones. A copy in another zone gets the region of that zone's first node, and its other location labels, such as the rack.
 func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{},
 		CreationTimestamp: original.CreationTimestamp}, Status: *original.Status.DeepCopy()}
@@ -119,6 +120,8 @@ func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 			node.Labels[key] = name
 		case isZoneLabel(key):
 			node.Labels[key] = cmp.Or(neighbour.Labels[key], zone)
+		case slices.Contains(d.locationLabelKeys, key):
+			node.Labels[key] = cmp.Or(neighbour.Labels[key], value)
 		case !slices.Contains(uncopiedLabelAndTaintKeys, key):
 			node.Labels[key] = value
 		}
@@ -130,6 +133,43 @@ func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 		return slices.Contains(uncopiedLabelAndTaintKeys, t.Key)
 	})
 	return node
+}
+
+// findLocationLabelKeys returns the keys of the node labels that cannot stay the same when a node is copied to another zone: the region, and
+// each topology key of the pods whose domains all lie within one zone each, as racks do.
+func (d *Dump) findLocationLabelKeys() []string {
+	topologyKeys := map[string]bool{}
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
+		for i := range pod.Spec.TopologySpreadConstraints {
+			topologyKeys[pod.Spec.TopologySpreadConstraints[i].TopologyKey] = true
+		}
+		for _, term := range fwk.RequiredAntiAffinityOf(pod) {
+			topologyKeys[term.TopologyKey] = true
+		}
+		if affinity := pod.Spec.Affinity; affinity != nil && affinity.PodAffinity != nil {
+			for _, term := range affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+				topologyKeys[term.TopologyKey] = true
+			}
+		}
+	}
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(topologyKeys)), d.hasValueInSeveralZones)
+	return append(keys, corev1.LabelTopologyRegion, corev1.LabelFailureDomainBetaRegion)
+}
+
+// hasValueInSeveralZones reports whether two nodes in different zones have the same value for a label.
+func (d *Dump) hasValueInSeveralZones(key string) bool {
+	zoneByValue := map[string]string{}
+	for _, node := range objectsOfType[*corev1.Node](d.objectStore) {
+		value, hasLabel := node.Labels[key]
+		if !hasLabel {
+			continue
+		}
+		if zone, isKnown := zoneByValue[value]; isKnown && zone != ZoneOf(node) {
+			return true
+		}
+		zoneByValue[value] = ZoneOf(node)
+	}
+	return false
 }
 
 // isZoneLabel reports whether a label key identifies a node's zone. Cloud providers and storage drivers define their
