@@ -318,6 +318,14 @@ func TestAddedNodesDoNotStopTheEvictionsOfALostZone(t *testing.T) {
 	capacity := o.capacityAfterLosing(t, "node/a1,node/a2,node/a3")
 	assert.Equal(t, 3, capacity.ExtraNodesNeeded)
 	assert.Empty(t, capacity.Obstacles)
+
+	// This pod would fit on one node, but needs it in zone a. Evictions go on if 3 of 6 nodes are lost, but not if 3 of 5 are.
+	var pinned dumpBuilder
+	pinned.addNodes("a1 a2 a3 b1", "", "")
+	pinned.addPods("ReplicaSet", "web", "a1", "", "nodeSelector: {topology.kubernetes.io/zone: a}")
+	capacity = pinned.capacityAfterLosing(t, "node/a1,node/a2,node/a3")
+	assert.Equal(t, 3, capacity.ExtraNodesNeeded)
+	assert.Empty(t, capacity.Obstacles)
 }
 
 func TestANodeCannotTakeItsRackOrRegionToAnotherZone(t *testing.T) {
@@ -351,4 +359,20 @@ func TestAPodIsNotBlamedIfItsWholePoolHasTheLostLabel(t *testing.T) {
 	obstacles := o.capacityAfterLosing(t, "rack=first").Obstacles
 	require.Len(t, obstacles, 1)
 	assert.Equal(t, whatif.RuleNodePool, obstacles[0].Rule)
+}
+
+// A copy of a1 in zone b gets the rack of b1, where the pod may not run.
+func TestAntiAffinityIsNotBlamedIfAnotherRackIsFree(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 b1 b2", "", "")
+	o.replaceFirst(`cpu: "4"`, `cpu: "16"`)
+	for i, name := range []string{"a1", "b1", "b2"} {
+		o.labelNodes(name, fmt.Sprint("rack: r", i))
+	}
+	o.addPods("ReplicaSet", "cache", "b1", "", "")
+	o.addPods("ReplicaSet", "db", "a1", "cpu: 8", `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+  {topologyKey: rack, namespaces: [cache], labelSelector: {matchLabels: {app: cache}}}]}}`)
+	obstacles := o.loseZoneA(t).Obstacles
+	require.Len(t, obstacles, 1)
+	assert.Contains(t, obstacles[0].Why, "a node like a1 in the same place as b2")
 }

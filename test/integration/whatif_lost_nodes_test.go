@@ -138,7 +138,8 @@ func TestMaintenanceWaitsForThePodsOfAnAlreadyLostNode(t *testing.T) {
 	for range 3 {
 		o.replaceFirst("image: a,\n", "image: a, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 30},\n")
 	}
-	const poweredOff = 10 * time.Minute
+	o.replaceFirst("tolerationSeconds: 300", "tolerationSeconds: 720") // longer than a step waits by default
+	const poweredOff = 15 * time.Minute
 	cluster := scenario.CopyOfDump(o.parse(t))
 	baseline, err := whatif.RunBaseline(cluster, "", poweredOff, nil)
 	require.NoError(t, err)
@@ -150,6 +151,7 @@ func TestMaintenanceWaitsForThePodsOfAnAlreadyLostNode(t *testing.T) {
 	}
 	plan, err := whatif.PlanMaintenance(cluster, baseline, drains, poweredOff, nil)
 	require.NoError(t, err)
+	assert.Empty(t, plan.Stages[0].Failed)
 	require.Len(t, plan.Workloads, 1)
 	assert.Zero(t, plan.Workloads[0].Down)
 	assert.True(t, plan.Workloads[0].Recovers)

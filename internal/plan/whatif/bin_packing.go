@@ -19,7 +19,8 @@ import (
 // extraNode is an additional node that pending pods need.
 type extraNode struct {
 	NodeAddition
-	poolAndZoneKey string // nodes in the same group are interchangeable; a group is a pool, or a pool in one specific zone
+	poolAndZoneKey   string // nodes in the same group are interchangeable; a group is a pool, or a pool in one specific zone
+	canStopEvictions bool   // see canAddedNodesStopEvictions
 }
 
 // nodeTemplate is a kind of node that can be added: a copy of an existing node of a pool, in a given zone.
@@ -29,6 +30,8 @@ type nodeTemplate struct {
 	original  *corev1.Node
 	nodeInfo  *fwk.NodeInfo // a new node that runs only DaemonSet pods
 	nodeCount int           // number of nodes that the pool has in this zone
+
+	canStopEvictions bool // see canAddedNodesStopEvictions
 }
 
 // podBinPacker runs the scheduler's filter plugins to find which new nodes would accommodate the pending pods, as the cluster
@@ -39,7 +42,7 @@ type podBinPacker struct {
 	framework        *fwk.Framework
 	listers          *fwk.Listers
 	nodeTemplates    []*nodeTemplate
-	lostTemplates    []*nodeTemplate // the kinds of node that cannot be added, because they have a label by which the disruption selects nodes
+	unavailableNodes []unavailableNode
 	packedExtraNodes []extraNode
 	addedNodeNames   map[string]bool // names of the nodes in added
 }
@@ -130,11 +133,17 @@ func objectGetterFor[T api.Object](s *nodeLossRun, resource *api.Resource) func(
 
 // buildTemplates creates a node template for each pool in each surviving zone.
 func (p *podBinPacker) buildTemplates() {
-	zones := p.zonesForNewNodes()
+	var zones []string
+	for _, node := range p.nodes {
+		if zone := dump.ZoneOf(node); !slices.Contains(strings.Split(p.disruption.Target, ","), "zone/"+zone) {
+			zones = append(zones, zone)
+		}
+	}
+	zones = slices.Compact(slices.Sorted(slices.Values(zones)))
 	for i, pool := range p.dump.PoolsToCopy() {
 		for _, zone := range zones {
 			inZone := slices.DeleteFunc(slices.Clone(pool.Nodes), func(node *corev1.Node) bool { return dump.ZoneOf(node) != zone })
-			o := &nodeTemplate{poolIndex: i, nodeCount: len(inZone)}
+			o := &nodeTemplate{poolIndex: i, nodeCount: len(inZone), canStopEvictions: p.canAddedNodesStopEvictions(zone)}
 			switch {
 			case len(inZone) > 0:
 				o.original = p.chooseNodeToCopy(inZone)
@@ -157,10 +166,11 @@ func (p *podBinPacker) buildTemplates() {
 				}
 			}
 			if dump.MatchesLabelTarget(o.nodeInfo.Node(), p.disruption.Target) {
-				p.lostTemplates = append(p.lostTemplates, o)
-			} else {
-				p.nodeTemplates = append(p.nodeTemplates, o)
+				p.noteLostTemplate(o)
+				continue
 			}
+			p.nodeTemplates = append(p.nodeTemplates, o)
+			p.noteOtherLocations(o)
 		}
 	}
 }
@@ -168,24 +178,20 @@ func (p *podBinPacker) buildTemplates() {
 // maxLostNodesOfHealthyZone is the number of lost nodes up to which the node lifecycle controller never counts a zone as unhealthy.
 const maxLostNodesOfHealthyZone = 2
 
-// zonesForNewNodes returns the sorted zones to which nodes can be added. It leaves out those that the disruption names, and larger ones that
-// it hits entirely in another way. A few working nodes would make such a zone unhealthy instead of lost, which stops its evictions.
-func (p *podBinPacker) zonesForNewNodes() []string {
-	lostNodes, hasSurvivor := map[string]int{}, map[string]bool{}
-	var zones []string
+// canAddedNodesStopEvictions reports whether all of the dump's nodes in a zone are lost, and they are so many that a few working nodes would
+// make the zone unhealthy. Kubernetes evicts pods from a zone that is lost entirely, but hardly or not at all from an unhealthy one.
+func (p *podBinPacker) canAddedNodesStopEvictions(zone string) bool {
+	lost := 0
 	for _, node := range p.nodes {
-		zone := dump.ZoneOf(node)
-		zones = append(zones, zone)
-		if p.machinePoweredOn[node.Name] {
-			hasSurvivor[zone] = true
-		} else {
-			lostNodes[zone]++
+		switch {
+		case dump.ZoneOf(node) != zone || !p.dump.HasNode(node.Name):
+		case p.machinePoweredOn[node.Name]:
+			return false
+		default:
+			lost++
 		}
 	}
-	targets := strings.Split(p.disruption.Target, ",")
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(zones))), func(zone string) bool {
-		return slices.Contains(targets, "zone/"+zone) || !hasSurvivor[zone] && lostNodes[zone] > maxLostNodesOfHealthyZone
-	})
+	return lost > maxLostNodesOfHealthyZone
 }
 
 // chooseNodeToCopy returns the first of the nodes that lacks the labels by which the disruption selects nodes, such as that of a lost rack.
@@ -259,7 +265,7 @@ func (p *podBinPacker) place(pod *corev1.Pod) bool {
 		group += "@" + best.Zone
 	}
 	name := fmt.Sprintf("(new %d)", len(p.packedExtraNodes))
-	p.packedExtraNodes, p.addedNodeNames[name] = append(p.packedExtraNodes, extraNode{best.NodeAddition, group}), true
+	p.packedExtraNodes, p.addedNodeNames[name] = append(p.packedExtraNodes, extraNode{best.NodeAddition, group, best.canStopEvictions}), true
 	best.nodeCount++
 	p.cache.AddNode(p.nodeFromTemplate(best, name))
 	for _, daemon := range best.nodeInfo.Pods {
@@ -270,19 +276,22 @@ func (p *podBinPacker) place(pod *corev1.Pod) bool {
 }
 
 // preferenceSortKey returns a sort key for choosing a node template for a pod. In order of priority, it prefers templates with no
-// unused extended resources, fewer taints, a zone where the pool already has nodes, a larger pool, and a more even
-// spread over zones.
+// unused extended resources, fewer taints, a zone whose evictions they cannot stop, a zone where the pool already has nodes, a larger pool,
+// and a more even spread over zones.
 func (t *nodeTemplate) preferenceSortKey(requests *fwk.Resource) []int {
-	unused, moved := 0, 0
+	unused, stopsEvictions, moved := 0, 0, 0
 	for _, s := range t.nodeInfo.Allocatable.Scalar {
 		if s.Quantity > 0 && requests.Get(s.Name) == 0 {
 			unused++
 		}
 	}
+	if t.canStopEvictions {
+		stopsEvictions = 1
+	}
 	if dump.ZoneOf(t.original) != t.Zone {
 		moved = 1
 	}
-	return []int{unused, len(t.nodeInfo.Node().Spec.Taints), moved, t.poolIndex, t.nodeCount}
+	return []int{unused, len(t.nodeInfo.Node().Spec.Taints), stopsEvictions, moved, t.poolIndex, t.nodeCount}
 }
 
 func (p *podBinPacker) bind(pod *corev1.Pod, node string) {

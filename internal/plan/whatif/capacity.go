@@ -210,7 +210,24 @@ func (s *capacitySearch) neededNodes(nodes []extraNode) ([]extraNode, error) {
 		}
 		s.results[key] = a
 	}
+	if s.results[key].countPodsNotEvicted() > s.results[""].countPodsNotEvicted() {
+		// The pods wait for no node only because the added ones have stopped their eviction. Ask for as many of those again.
+		if culprits := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return !n.canStopEvictions }); len(culprits) > 0 {
+			return culprits, nil
+		}
+	}
 	return s.results[key].neededNodes, nil
+}
+
+// countPodsNotEvicted returns the number of pods that stay on lost nodes.
+func (c *Capacity) countPodsNotEvicted() int {
+	count := 0
+	for _, obstacle := range c.Obstacles {
+		if obstacle.Rule == RuleNotEvicted {
+			count += obstacle.Pods
+		}
+	}
+	return count
 }
 
 // findMinimalNodes adds nodes until no pod lacks capacity, then removes as many as possible. least is false if the

@@ -528,6 +528,10 @@ func (p *MaintenancePlan) scenarioYAML(c *scenario.ClusterCopy, recovered []stri
 		scenario.FormatDuration(time.Duration(p.DrainTimeout)*time.Second))
 	addStep := func(name, command string) {
 		fmt.Fprintf(&text, "  - name: %s\n    when: ${recovered}\n    run: %s\n", asJSON(name), asJSON(command))
+		// The condition counts every pod that becomes ready within the time off in a run without a fault.
+		if off > scenario.DefaultStepConditionTimeout {
+			fmt.Fprintf(&text, "    timeout: %s\n", scenario.FormatDuration(off+time.Minute))
+		}
 	}
 	// Each of these commands is a step of its own, so that a failure of any of them shows.
 	addCommands := func(commands []string) {

@@ -158,9 +158,8 @@ func (p *podBinPacker) newNodeObstacle(pod *corev1.Pod) SchedulingObstacle {
 	if s == nil {
 		return SchedulingObstacle{}
 	}
-	if like := p.lostTemplateFor(pod); like != nil {
-		return p.obstacleForPod(pod, RuleNodePool, "it needs a node like "+like.TemplateNode+", and a copy would have the lost label too. "+
-			"To learn how many it takes, name the lost nodes one by one")
+	if why := p.whyNoSuitableNodeCanBeAdded(pod); why != "" {
+		return p.obstacleForPod(pod, RuleNodePool, why)
 	}
 	reasons := strings.Join(s.Reasons, ", ")
 	o := p.obstacleForPod(pod, ruleOfConstraint[firstViolatedConstraint(s)], "even on a new node: "+reasons)
@@ -181,30 +180,6 @@ func (p *podBinPacker) newNodeObstacle(pod *corev1.Pod) SchedulingObstacle {
 		}
 	}
 	return o
-}
-
-// lostTemplateFor returns a kind of node that would take the pod, and could be added if only it lacked the labels by which the disruption
-// selects nodes. It returns nil if there is none.
-func (p *podBinPacker) lostTemplateFor(pod *corev1.Pod) *nodeTemplate {
-	filterNode := p.schedulerFilterFor(pod)
-	for _, template := range p.lostTemplates {
-		node := template.nodeInfo.Node().DeepCopy()
-		for target := range strings.SplitSeq(p.disruption.Target, ",") {
-			if key, _, isLabel := strings.Cut(target, "="); isLabel {
-				delete(node.Labels, key)
-			}
-		}
-		elsewhere := fwk.NewNodeInfo()
-		elsewhere.SetNode(node)
-		for _, daemon := range template.nodeInfo.Pods {
-			elsewhere.AddPod(daemon)
-		}
-		// Without its topology key, a node would escape an anti-affinity, so the pod must fit with the labels as well.
-		if filterNode(elsewhere) == nil && filterNode(template.nodeInfo) == nil {
-			return template
-		}
-	}
-	return nil
 }
 
 // describeNodeSelector formats a pod's node selector and required node affinity for display.

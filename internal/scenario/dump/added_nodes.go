@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +16,6 @@ import (
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
-	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
 // maxAddedNodes limits how many nodes can be added to a dump. It is the documented maximum size of a Kubernetes
@@ -105,7 +105,7 @@ var uncopiedLabelAndTaintKeys = []string{api.LabelControlPlane, "node-role.kuber
 	"DeletionCandidateOfClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption"}
 
 // CopyNode returns a new worker Node with the capacity, labels and taints of original. zone must be one of the
-// cluster's zones. A copy in another zone gets the region of that zone's first node, and its other location labels, such as the rack.
+// cluster's zones. A copy in another zone also gets a region, rack and the like from that zone.
 func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{},
 		CreationTimestamp: original.CreationTimestamp}, Status: *original.Status.DeepCopy()}
@@ -120,8 +120,8 @@ func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 			node.Labels[key] = name
 		case isZoneLabel(key):
 			node.Labels[key] = cmp.Or(neighbour.Labels[key], zone)
-		case slices.Contains(d.locationLabelKeys, key):
-			node.Labels[key] = cmp.Or(neighbour.Labels[key], value)
+		case neighbour != original && IsLocationLabel(key):
+			node.Labels[key] = cmp.Or(d.labelValueInZone(key, zone), value)
 		case !slices.Contains(uncopiedLabelAndTaintKeys, key):
 			node.Labels[key] = value
 		}
@@ -135,41 +135,21 @@ func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 	return node
 }
 
-// findLocationLabelKeys returns the keys of the node labels that cannot stay the same when a node is copied to another zone: the region, and
-// each topology key of the pods whose domains all lie within one zone each, as racks do.
-func (d *Dump) findLocationLabelKeys() []string {
-	topologyKeys := map[string]bool{}
-	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
-		for i := range pod.Spec.TopologySpreadConstraints {
-			topologyKeys[pod.Spec.TopologySpreadConstraints[i].TopologyKey] = true
-		}
-		for _, term := range fwk.RequiredAntiAffinityOf(pod) {
-			topologyKeys[term.TopologyKey] = true
-		}
-		if affinity := pod.Spec.Affinity; affinity != nil && affinity.PodAffinity != nil {
-			for _, term := range affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-				topologyKeys[term.TopologyKey] = true
-			}
-		}
-	}
-	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(topologyKeys)), d.hasValueInSeveralZones)
-	return append(keys, corev1.LabelTopologyRegion, corev1.LabelFailureDomainBetaRegion)
-}
+// locationLabelPattern matches the keys of labels that name a place around or within a zone, such as topology.kubernetes.io/region or
+// example.com/rack-id. A heuristic: only the region has a standard key.
+var locationLabelPattern = regexp.MustCompile(`(?i)(^|[/._-])(region|datacenter|room|row|rack|chassis)([_-]?(id|name))?$`)
 
-// hasValueInSeveralZones reports whether two nodes in different zones have the same value for a label.
-func (d *Dump) hasValueInSeveralZones(key string) bool {
-	zoneByValue := map[string]string{}
-	for _, node := range objectsOfType[*corev1.Node](d.objectStore) {
-		value, hasLabel := node.Labels[key]
-		if !hasLabel {
-			continue
+// IsLocationLabel reports whether a label key names a region, a rack or another place of a node, apart from its zone.
+func IsLocationLabel(key string) bool { return locationLabelPattern.MatchString(key) }
+
+// labelValueInZone returns the value of a label on the first node in the zone that has one, or "" if there is no such node.
+func (d *Dump) labelValueInZone(key, zone string) string {
+	for _, node := range d.nodes {
+		if value := node.Labels[key]; value != "" && ZoneOf(node) == zone {
+			return value
 		}
-		if zone, isKnown := zoneByValue[value]; isKnown && zone != ZoneOf(node) {
-			return true
-		}
-		zoneByValue[value] = ZoneOf(node)
 	}
-	return false
+	return ""
 }
 
 // isZoneLabel reports whether a label key identifies a node's zone. Cloud providers and storage drivers define their

@@ -80,8 +80,6 @@ type Dump struct {
 	readySince      map[types.UID]time.Time                  // when each pod became Ready in the real cluster
 	restoredState   *spec.RestoredState
 
-	locationLabelKeys []string // see findLocationLabelKeys
-
 	absentSources          []absentSource    // the ConfigMaps and Secrets that pods require, but that the real cluster lacks
 	absentClaims           map[api.Key]bool  // the PersistentVolumeClaims that pods wait for, but that the real cluster lacks
 	unexplainedPodRefusals map[string]string // the real cluster's pod creation errors whose cause is not in the dump, by workload
@@ -147,7 +145,6 @@ func Read(files []File, o Options) (*Dump, error) {
 	d.noteInvalidValues(notes, o.ParallelFor)
 	d.findMachines(installed, notes)
 	d.stripRuntimeState(notes)
-	d.locationLabelKeys = d.findLocationLabelKeys()
 	d.keysInFiles = maps.Clone(d.objectStore.indexByKey)
 	d.synthesizeMissing(notes)
 	d.inferDefaultPriorityClass(notes)

@@ -101,6 +101,9 @@ func (d *Dump) CheckClusterSpec() error { return d.FillClusterSpec(&spec.Cluster
 // Nodes returns the number of nodes in the dump.
 func (d *Dump) Nodes() int { return len(d.nodes) }
 
+// HasNode reports whether the dump has a Node with the given name.
+func (d *Dump) HasNode(name string) bool { return d.objectStore.find(api.Nodes, "", name) != nil }
+
 // IsSnapshotWithoutNodes reports whether the dump is an etcd snapshot without Nodes, in which case the scenario must define the
 // machines.
 func (d *Dump) IsSnapshotWithoutNodes() bool { return d.fromSnapshot && len(d.nodes) == 0 }
