@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"compress/gzip"
 	"flag"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -66,7 +68,8 @@ func topologyComparisonOutputs(t *testing.T) map[string]string {
 	if *updateGoldenFlag {
 		require.NoError(t, os.WriteFile(recordedRunsFile, used, 0o644))
 	} else {
-		assert.True(t, bytes.Equal(studies.RecordedComparisonRuns, used),
+		// Releases of Go compress the same text differently.
+		assert.True(t, bytes.Equal(decompress(t, studies.RecordedComparisonRuns), decompress(t, used)),
 			"%s is out of date: go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update", recordedRunsFile)
 	}
 	printed := map[string]string{}
@@ -244,4 +247,13 @@ func stripWallTime(report string) string {
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+func decompress(t *testing.T, compressed []byte) []byte {
+	t.Helper()
+	reader, err := gzip.NewReader(bytes.NewReader(compressed))
+	require.NoError(t, err)
+	text, err := io.ReadAll(reader)
+	require.NoError(t, err)
+	return text
 }

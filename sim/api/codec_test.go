@@ -76,7 +76,7 @@ func randomObject(r *Resource, seed int64) Object {
 		func(x *resource.Quantity, _ randfill.Continue) { *x = resource.MustParse("250m") },
 		func(x *intstr.IntOrString, _ randfill.Continue) { *x = intstr.FromString("25%") },
 		func(x *runtime.RawExtension, _ randfill.Continue) { x.Raw = []byte(`{"a":"b"}`) },
-		func(x *metav1.FieldsV1, _ randfill.Continue) { x.Raw = []byte(`{}`) },
+		func(x *metav1.FieldsV1, _ randfill.Continue) { x.SetRawString(`{}`) },
 		func(x *string, c randfill.Continue) { *x = "s" + strconv.FormatInt(c.Int63n(1000), 10) },
 	)
 	filler.Fill(obj)

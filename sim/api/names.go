@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/fnv"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -98,8 +99,27 @@ func ComputeHash(template *corev1.PodTemplateSpec, collisionCount *int32) string
 }
 
 // dumpForHash returns the text of an object that is hashed. The text lists every field of the type, so a release that
-// adds a field changes the hash. Fields added in v1.37 are removed when empty, so that hashes match those of v1.36.
-func dumpForHash(object any) string { return unsetNewFieldStripper.Replace(dump.ForHash(object)) }
+// adds a field changes the hash. Fields added after v1.36 are removed when empty, so that hashes match those of v1.36.
+func dumpForHash(object any) string {
+	text := unsetNewFieldStripper.Replace(dump.ForHash(object))
+	return cachedQuantityPattern.ReplaceAllStringFunc(text, cachedQuantityBeforeV138)
+}
+
+// cachedQuantityPattern matches the private field in which a resource.Quantity caches its text. The submatches are the digits at the
+// start of that text, and the rest.
+var cachedQuantityPattern = regexp.MustCompile(` s:\(resource\.cachedString\)\{str:\(string\)(-?\d*)(\S*) format:\(resource\.formatCode\)\d+\}`)
+
+// cachedQuantityBeforeV138 rewrites a match of cachedQuantityPattern as earlier releases print it. Their field is a plain string, which
+// stays empty for a multiple of 8 with a binary suffix, such as 128Mi (apimachinery pkg/api/resource ParseQuantity, v0.36). Very large
+// quantities, such as 100Ti, differ in further fields, so their hashes are not those of a real cluster.
+func cachedQuantityBeforeV138(field string) string {
+	match := cachedQuantityPattern.FindStringSubmatch(field)
+	digits, rest := match[1], match[2]
+	if number, err := strconv.Atoi(digits); err == nil && number%8 == 0 && len(rest) == len("Mi") && rest[1] == 'i' {
+		return " s:(string)"
+	}
+	return " s:(string)" + digits + rest
+}
 
 var unsetNewFieldStripper = strings.NewReplacer(
 	" EvictionResponders:([]v1.EvictionResponder)<nil>", "",
@@ -108,6 +128,10 @@ var unsetNewFieldStripper = strings.NewReplacer(
 	" BindMountOptions:([]string)<nil>", "",
 	" DefaultUser:(*int64)<nil>", "",
 	" User:(*int64)<nil>", "",
+	" PodNetwork:(*v1.PodNetwork)<nil>", "",
+	" HostCgroupNamespace:(*bool)<nil>", "",
+	" CgroupOptions:(*v1.CgroupOptions)<nil>", "",
+	" OCI:(*v1.SecurityProfileOCI)<nil>", "",
 )
 
 // ControllerRevisionData returns the data of a StatefulSet's or DaemonSet's ControllerRevision: a patch that restores the pod

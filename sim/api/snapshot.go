@@ -7,13 +7,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tidwall/btree"
+	"github.com/tidwall/btree/v2"
 )
 
 // Snapshot is an immutable set of objects of one resource, with an index. Snapshots that derive from each other share most of
 // their memory, so any number of clients can keep the version that they saw last.
 type Snapshot struct {
-	entries  *btree.BTreeG[*snapshotEntry]
+	entries  *btree.Table[*snapshotEntry]
 	index    IndexFunc
 	checksum uint64
 }
@@ -28,11 +28,11 @@ type snapshotEntry struct {
 	object     Object
 }
 
-func (e *snapshotEntry) less(b *snapshotEntry) bool {
+func (e *snapshotEntry) compare(b *snapshotEntry) int {
 	if e.indexValue != b.indexValue {
-		return e.indexValue < b.indexValue
+		return strings.Compare(e.indexValue, b.indexValue)
 	}
-	return cmp.Or(strings.Compare(e.key.Namespace, b.key.Namespace), strings.Compare(e.key.Name, b.key.Name)) < 0
+	return cmp.Or(strings.Compare(e.key.Namespace, b.key.Namespace), strings.Compare(e.key.Name, b.key.Name))
 }
 
 // NewSnapshot returns a snapshot of the given objects. index may be nil.
@@ -40,8 +40,7 @@ func NewSnapshot(index IndexFunc, objects []Object) *Snapshot {
 	if index == nil {
 		index = func(Object) []string { return nil }
 	}
-	// Use a low B-tree degree, because each change copies every tree node on the path from the root.
-	s := &Snapshot{index: index, entries: btree.NewBTreeGOptions((*snapshotEntry).less, btree.Options{NoLocks: true, Degree: 4})}
+	s := &Snapshot{index: index, entries: btree.NewTableOptions(btree.TableOptions[*snapshotEntry]{Compare: (*snapshotEntry).compare})}
 	for _, object := range objects {
 		s.set(object)
 	}
@@ -65,7 +64,7 @@ func (s *Snapshot) Without(key Key) *Snapshot {
 }
 
 func (s *Snapshot) clone() *Snapshot {
-	return &Snapshot{entries: s.entries.Copy(), index: s.index, checksum: s.checksum}
+	return &Snapshot{entries: s.entries.Clone(), index: s.index, checksum: s.checksum}
 }
 
 func (s *Snapshot) set(object Object) {
@@ -89,7 +88,7 @@ func (s *Snapshot) unindex(old *snapshotEntry) {
 
 // Get returns the object with the given key, or nil.
 func (s *Snapshot) Get(key Key) Object {
-	if e, ok := s.entries.Get(&snapshotEntry{key: key}); ok {
+	if e, ok := s.entries.Lookup(&snapshotEntry{key: key}); ok {
 		return e.object
 	}
 	return nil
@@ -101,7 +100,11 @@ func (s *Snapshot) All() iter.Seq[Object] { return s.Find("") }
 // Find returns the objects that are indexed under value, sorted by namespace and name.
 func (s *Snapshot) Find(value string) iter.Seq[Object] {
 	return func(yield func(Object) bool) {
-		s.entries.Ascend(&snapshotEntry{indexValue: value}, func(e *snapshotEntry) bool { return e.indexValue == value && yield(e.object) })
+		for e := range s.entries.Ascend(&snapshotEntry{indexValue: value}) {
+			if e.indexValue != value || !yield(e.object) {
+				return
+			}
+		}
 	}
 }
 

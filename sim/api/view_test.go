@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -67,6 +68,13 @@ func stripInvalidFields(obj Object, seed int) {
 				addHPAMetric(o, i)
 			}
 		}
+	// v1beta1 lacks the fields of conditional authorization.
+	case *authorizationv1.SubjectAccessReview:
+		o.Spec.AuthorizationOptions, o.Status.ConditionalDecision = nil, nil
+	case *authorizationv1.LocalSubjectAccessReview:
+		o.Spec.AuthorizationOptions, o.Status.ConditionalDecision = nil, nil
+	case *authorizationv1.SelfSubjectAccessReview:
+		o.Spec.AuthorizationOptions, o.Status.ConditionalDecision = nil, nil
 	case *networkingv1.Ingress:
 		backends := []*networkingv1.IngressBackend{o.Spec.DefaultBackend}
 		for _, rule := range o.Spec.Rules {

@@ -30,7 +30,7 @@ func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 
 func TestUnmodeledShellFeaturesAreRefusedOnStandardError(t *testing.T) {
 	for _, script := range []string{"exec >log 2>&1", "pushd /tmp", "getopts a x", "umask 077", "declare -n r=x",
-		"echo a | sed 's/\\o033//'", "declare -A m=([k]=v); echo ${m[k]/#v/w}",
+		"echo a | sed 's/\\o033//'", "declare -A m=([k]=v); echo ${m[k]/#v/w}", "a=1 export b=2",
 		`echo aa | grep -E '(a)\1'`, `echo aa0 | sed 's/\(a\)\10//'`, "kill -9 -1", "kill $$", "kill -l",
 		"jq -n keys_unsorted", `awk 'BEGIN {print systime()}'`, `touch f; awk '{print ARGV[1]}' f`, `touch f; awk '{nextfile}' f f`} {
 		l := newFakeCluster()
@@ -51,4 +51,14 @@ func TestCommandSubstitutionHidesNoFailureWhenEveryLineMustSucceed(t *testing.T)
 func TestPipelineThatWritesToItsInputLosesIt(t *testing.T) {
 	l := newFakeCluster()
 	assert.Equal(t, Result{}, l.runScript(t, NewSession(l, "admin"), "f=a; echo abc > a; cat $f | sed s/a/z/ > a; cat a"))
+}
+
+func TestUnclosedHereDocumentIsNamed(t *testing.T) {
+	for _, script := range []string{"cat <<END\na\n", "cat <<-'END'\na\n", "for i in 1; do\ncat <<END\na\n  END\ndone\n",
+		"f() {\nx=$(cat <<END\na\n)\n}\n"} {
+		l := newFakeCluster()
+		got := l.runScript(t, NewSession(l, "admin"), script)
+		assert.Equal(t, 2, got.ExitStatus, script)
+		assert.Contains(t, got.Stderr, "unclosed here-document `END`", script)
+	}
 }

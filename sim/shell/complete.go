@@ -165,7 +165,7 @@ func SplitCommands(text string) (commands []string, rest string) {
 			continue
 		}
 		file, err := bash.Parse(quoteWaitConditions(command), nil)
-		if strings.HasSuffix(strings.TrimRight(command, "\n"), `\`) || bash.IsIncompleteInput(err) {
+		if strings.HasSuffix(strings.TrimRight(command, "\n"), `\`) || syntax.IsIncomplete(err) {
 			tries, closing = tries+1, expectedClosingToken(err)
 			continue
 		}

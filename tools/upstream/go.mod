@@ -1,5 +1,5 @@
 module ksim/tools/upstream
 
-go 1.26.8
+go 1.27.0
 
-require golang.org/x/mod v0.41.0
+require golang.org/x/mod v0.44.0

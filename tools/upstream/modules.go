@@ -65,17 +65,15 @@ func runExtractors(sourceDir, work string, r release) (*extractorOutput, error) 
 	if err := writeModule(work, file); err != nil {
 		return nil, err
 	}
-	var env []string
 	if lowered > 0 {
 		log.Printf("%d modules ask for a newer Go than %s: compiling copies of them that do not", lowered, goVersion())
-		env = []string{"GOEXPERIMENT=jsonv2"} // Go 1.26 provides encoding/json/v2 only as an experiment
 	}
 	log.Printf("compiling the libraries of %s, which takes minutes the first time", r)
 	result := &extractorOutput{}
-	if err := result.runExtractor(filepath.Join(sourceDir, "api"), work, env); err != nil {
+	if err := result.runExtractor(filepath.Join(sourceDir, "api"), work); err != nil {
 		return nil, err
 	}
-	err = result.runExtractor(filepath.Join(sourceDir, "kubectl"), work, env)
+	err = result.runExtractor(filepath.Join(sourceDir, "kubectl"), work)
 	if err != nil && lowered > 0 {
 		log.Printf("kubectl does not compile with this Go: %v", err)
 		return result, nil
@@ -84,9 +82,9 @@ func runExtractors(sourceDir, work string, r release) (*extractorOutput, error) 
 }
 
 // runExtractor runs one extractor and merges its JSON output into o.
-func (o *extractorOutput) runExtractor(sourceDir, work string, env []string) error {
+func (o *extractorOutput) runExtractor(sourceDir, work string) error {
 	sources, _ := filepath.Glob(filepath.Join(sourceDir, "*.go")) // cannot fail: the glob pattern is valid
-	out, err := goCommand(work, env, append([]string{"run", "-mod=mod", "-ldflags=-s -w"}, sources...)...)
+	out, err := goCommand(work, append([]string{"run", "-mod=mod", "-ldflags=-s -w"}, sources...)...)
 	if err != nil {
 		return err
 	}
@@ -114,7 +112,7 @@ func requiredModuleVersions(work string, r release) (map[string]string, error) {
 
 // fetchGoMod downloads and parses the go.mod file of a module version.
 func fetchGoMod(work string, m module.Version) (*modfile.File, error) {
-	out, err := goCommand(work, nil, "list", "-m", "-json", m.String())
+	out, err := goCommand(work, "list", "-m", "-json", m.String())
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +140,7 @@ func copyWithLowerGoVersion(work string, m module.Version) (dir string, err erro
 		return "", err
 	}
 	// The go command downloads and verifies the archive before it fails on the Go version, so the error can be ignored.
-	out, err := goCommand(work, nil, "mod", "download", "-json", m.String())
+	out, err := goCommand(work, "mod", "download", "-json", m.String())
 	var l moduleInfo
 	if json.Unmarshal(out, &l) != nil || l.Zip == "" {
 		return "", fmt.Errorf("%s cannot be fetched: %s %w", m, l.Error, err)
@@ -167,7 +165,7 @@ func needsNewerGo(file *modfile.File) bool {
 	return file.Go != nil && version.Compare("go"+file.Go.Version, "go"+goVersion()) > 0
 }
 
-// goVersion returns the version of the running Go toolchain in go.mod format, such as 1.26.8.
+// goVersion returns the version of the running Go toolchain in go.mod format, such as 1.27.5.
 func goVersion() string {
 	v, _, _ := strings.Cut(strings.TrimPrefix(runtime.Version(), "go"), " ")
 	return v
@@ -185,11 +183,11 @@ func writeModule(dir string, file *modfile.File) error {
 }
 
 // goCommand runs the go command in dir and returns its standard output, even if the command fails.
-func goCommand(dir string, env []string, args ...string) ([]byte, error) {
+func goCommand(dir string, args ...string) ([]byte, error) {
 	var stderr bytes.Buffer
 	c := exec.Command("go", args...)
 	c.Dir = dir
-	c.Env = append(os.Environ(), append(env, "GOWORK=off")...)
+	c.Env = append(os.Environ(), "GOWORK=off")
 	c.Stderr = &stderr
 	out, err := c.Output()
 	if err != nil {

@@ -71,7 +71,7 @@ type apiModuleDirs struct{ api, machinery string }
 
 // moduleDirs returns the directories of the k8s.io/api and k8s.io/apimachinery versions that ksim imports.
 func (p *project) moduleDirs() (apiModuleDirs, error) {
-	out, err := goCommand(p.root, nil, "list", "-f", "{{.Module.Dir}}", "k8s.io/api/core/v1",
+	out, err := goCommand(p.root, "list", "-f", "{{.Module.Dir}}", "k8s.io/api/core/v1",
 		"k8s.io/apimachinery/pkg/apis/meta/v1")
 	api, machinery, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
 	return apiModuleDirs{api, machinery}, err

@@ -10,8 +10,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/renderer/html"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
 )
 
 // fullResult has something in each part of the output.
@@ -63,7 +63,8 @@ func TestMarkdownShowsHostileTextLiterally(t *testing.T) {
 	r.NotExamined[0].Why = hostile
 	r.Assumed = []string{hostile}
 	var page bytes.Buffer
-	require.NoError(t, goldmark.New(goldmark.WithRendererOptions(html.WithUnsafe())).Convert([]byte(r.Markdown()), &page))
+	source := []byte(r.Markdown())
+	require.NoError(t, html.New(html.WithUnsafe()).Render(&page, source, parser.New().Parse(source)))
 	assert.Equal(t, 5, strings.Count(page.String(), "&lt;img src=x&gt; [a](b) **c** `d` ``` # e"), page.String())
 }
 

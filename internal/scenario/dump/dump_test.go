@@ -255,11 +255,11 @@ func TestInvalidDumpReportsError(t *testing.T) {
 	for text, want := range map[string]string{
 		"kind: Node\nmetadata: {name: a}\n":          "cluster.yaml:1:1: want Kubernetes objects",
 		nodeYAML("a", "") + "\n" + nodeYAML("b", ""): "did not find expected <document start>",
-		"- 1\n":                               "cluster.yaml:1:1: want Kubernetes objects",
-		"{\n{\"kind\": 1},\n{}\n{}}":          "cluster.yaml:2:1: invalid JSON",
-		"\n" + emptyList + "\n{\n\"kind\" 1}": "cluster.yaml:4:8: invalid JSON",
-		`{"kind": "Lïst", "items": [{`:        "cluster.yaml:1:28: invalid JSON: unexpected end",
-		emptyList + "\n}\n" + emptyList:       "cluster.yaml:2:1: invalid JSON",
+		"- 1\n":                                                      "cluster.yaml:1:1: want Kubernetes objects",
+		"{\n{\"kind\": 1},\n{}\n{}}":                                 "cluster.yaml:2:1: invalid JSON",
+		"\n" + emptyList + "\n{\n\"kind\" 1}":                        "cluster.yaml:4:8: invalid JSON",
+		`{"kind": "Lïst", "items": [{`:                               "cluster.yaml:1:28: invalid JSON: unexpected end",
+		emptyList + "\n}\n" + emptyList:                              "cluster.yaml:2:1: invalid JSON",
 		"{apiVersion: v1, kind: Node, metadata: {name: a}, spec: 1}": "node a: json: ",
 		strings.Replace(nodesAndPodsYAML, "shop", "[shop", 1):        "cluster.yaml:",
 	} {

@@ -91,9 +91,9 @@ func structSchema(t reflect.Type) map[string]any {
 	return schema
 }
 
-// JSONKeys returns the JSON field names of the struct at the given path within type t. It returns nil if the path does
-// not lead to a struct.
-func JSONKeys(t reflect.Type, path string) []string {
+// JSONKeys returns the JSON field names of the struct at the given path within type t, or nil if the path does
+// not lead to a struct. It leaves out the fields for which include, given the struct and the JSON name, returns false.
+func JSONKeys(t reflect.Type, path string, include func(parent reflect.Type, key string) bool) []string {
 	for _, name := range strings.FieldsFunc(path, func(r rune) bool { return r == '.' || r == '[' }) {
 		t = elementType(t)
 		field, found := reflect.StructField{}, false
@@ -113,12 +113,20 @@ func JSONKeys(t reflect.Type, path string) []string {
 	t = elementType(t)
 	if t.Kind() == reflect.Struct {
 		for _, f := range reflect.VisibleFields(t) {
-			if key := jsonKey(f); key != "" && key != "-" {
+			if key := jsonKey(f); key != "" && key != "-" && include(declaringStruct(t, f), key) {
 				keys = append(keys, key)
 			}
 		}
 	}
 	return keys
+}
+
+// declaringStruct returns the struct that declares a visible field of t: t itself, or a struct that it embeds.
+func declaringStruct(t reflect.Type, f reflect.StructField) reflect.Type {
+	if len(f.Index) == 1 {
+		return t
+	}
+	return elementType(t.FieldByIndex(f.Index[:len(f.Index)-1]).Type)
 }
 
 func jsonKey(f reflect.StructField) string {

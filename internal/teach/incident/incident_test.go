@@ -173,8 +173,8 @@ func TestBrokenCausesAreNotHandedOut(t *testing.T) {
 
 func TestMistakesInCausesAreLocated(t *testing.T) {
 	for want, change := range map[string][2]string{
-		`ours/masked.yaml:4:10: unknown topic "node"`:                 {"[nodes]", "[node]"},
-		`ours/masked.yaml:6:12: unknown complaint "node-ready"`:       {"node-not-ready", "node-ready"},
+		`ours/masked.yaml:4:10: unknown topic "node"`:           {"[nodes]", "[node]"},
+		`ours/masked.yaml:6:12: unknown complaint "node-ready"`: {"node-not-ready", "node-ready"},
 		`unknown key "hint"`:                                          {"hints:", "hint:"},
 		"use after or when":                                           {"{name: somebody", "{at: 1m, name: somebody"},
 		"workers: the incident decides this":                          {"level:", "cluster: {workers: 9}\nlevel:"},

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	template "github.com/DataDog/datadog-agent/pkg/template/html"
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/parser"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
 
 	"ksim/docs"
 )
@@ -122,9 +122,9 @@ func (w *siteWriter) render(d *document, hasTerminal bool) (template.HTML, error
 		return text
 	})
 	var out bytes.Buffer
-	reader := goldmark.New(goldmark.WithExtensions(extension.Table),
-		goldmark.WithParserOptions(parser.WithAutoHeadingID()))
-	if err := reader.Convert([]byte(text), &out); err != nil {
+	source := []byte(text)
+	tree := parser.New(parser.WithExtensions(extension.TableParser), parser.WithAutoHeadingID()).Parse(source)
+	if err := html.New(html.WithExtensions(extension.TableHTMLRenderer)).Render(&out, source, tree); err != nil {
 		return "", err
 	}
 	return template.HTML(htmlAccessibilityReplacer.Replace(emptyTableHeadPattern.ReplaceAllString(out.String(), ""))), nil

@@ -6,15 +6,16 @@ import (
 	"strings"
 
 	template "github.com/DataDog/datadog-agent/pkg/template/html"
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/parser"
-	"github.com/yuin/goldmark/util"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
+	"github.com/yuin/goldmark/v2/util"
 )
 
 // renderScenarioText converts the Markdown of a scenario file to HTML. The file may come from a stranger, so HTML tags,
 // links and images stay plain text.
 func renderScenarioText(markdown string) (template.HTML, error) {
-	restricted := parser.NewParser(
+	restricted := parser.New(
+		parser.WithDefaultParsers(false),
 		parser.WithBlockParsers(
 			util.Prioritized(parser.NewListParser(), 1),
 			util.Prioritized(parser.NewListItemParser(), 2),
@@ -26,7 +27,8 @@ func renderScenarioText(markdown string) (template.HTML, error) {
 			util.Prioritized(parser.NewCodeSpanParser(), 1),
 			util.Prioritized(parser.NewEmphasisParser(), 2)))
 	var out bytes.Buffer
-	if err := goldmark.New(goldmark.WithParser(restricted)).Convert([]byte(markdown), &out); err != nil {
+	source := []byte(markdown)
+	if err := html.New().Render(&out, source, restricted.Parse(source)); err != nil {
 		return "", err
 	}
 	return preventBreaksInNames(htmlAccessibilityReplacer.Replace(headingReplacer.Replace(out.String()))), nil
@@ -50,10 +52,10 @@ func renderInlineText(sentence string) template.HTML {
 // tagOrNamePattern matches an HTML tag, or a name such as worker-1.
 var tagOrNamePattern = regexp.MustCompile(`<[^>]*>|\b[a-z]+-\d\w*`)
 
-// preventBreaksInNames wraps names such as worker-1 in a span, so that browsers do not break lines at their hyphens. html
-// must already be safe.
-func preventBreaksInNames(html string) template.HTML {
-	return template.HTML(tagOrNamePattern.ReplaceAllStringFunc(html, func(match string) string {
+// preventBreaksInNames wraps names such as worker-1 in a span, so that browsers do not break lines at their hyphens.
+// safeHTML must already be escaped.
+func preventBreaksInNames(safeHTML string) template.HTML {
+	return template.HTML(tagOrNamePattern.ReplaceAllStringFunc(safeHTML, func(match string) string {
 		if strings.HasPrefix(match, "<") {
 			return match
 		}

@@ -1,5 +1,14 @@
 package fields
 
+import "testing"
+
+// SetFutureReleaseFields replaces the text of later.txt until the end of a test, which must not be parallel.
+func SetFutureReleaseFields(t *testing.T, text string) {
+	original := futureReleaseFieldsText
+	futureReleaseFieldsText = text
+	t.Cleanup(func() { futureReleaseFieldsText = original })
+}
+
 // SupportLevelsByField returns the support level of each field, keyed by Type.field.
 func SupportLevelsByField() map[string]string {
 	all := map[string]string{}

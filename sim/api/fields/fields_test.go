@@ -110,21 +110,23 @@ spec:
 }
 
 func TestFieldsNewerThanGoTypesAreReported(t *testing.T) {
-	const text = `spec: {scheduling: {}, template: {spec: {containers: [{name: c, securityContext: {cgroupOptions: {}}}],
-  scheduling: {}, volumes: [{name: v, emptyDir: {}, colour: red}]}}}`
+	// The real list is empty while go.mod has the types of the newest release, so this test invents two fields.
+	fields.SetFutureReleaseFields(t, "38\tapps/v1.DeploymentSpec pacing\n38\tcore/v1.SecurityContext sandbox\n")
+	const text = `spec: {pacing: {}, template: {spec: {containers: [{name: c, securityContext: {sandbox: {}}}],
+  pacing: {}, volumes: [{name: v, emptyDir: {}, colour: red}]}}}`
 	decode := func(minor int) (found []string) {
 		read, err := api.ReleaseOf(minor).KindMappingFor(api.Deployments.GVK).Decode([]byte(text))
 		require.NoError(t, err)
-		assert.Len(t, read.StrictErrors, 2, "no release has a pod's scheduling or a volume's colour")
+		assert.Len(t, read.StrictErrors, 2, "no release has a pod's pacing or a volume's colour")
 		for _, f := range read.IneffectiveFields {
 			found = append(found, f.String())
 		}
 		return found
 	}
 	const idle = " is not modelled: it came with v1.38, and ksim neither stores it nor acts on it"
-	assert.Equal(t, []string{"spec.scheduling" + idle,
-		"spec.template.spec.containers[0].securityContext.cgroupOptions" + idle}, decode(38))
-	assert.Contains(t, decode(37), "spec.scheduling is unknown in v1.37: it came with v1.38")
+	assert.Equal(t, []string{"spec.pacing" + idle,
+		"spec.template.spec.containers[0].securityContext.sandbox" + idle}, decode(38))
+	assert.Contains(t, decode(37), "spec.pacing is unknown in v1.37: it came with v1.38")
 }
 
 func TestFieldSupportDependsOnRelease(t *testing.T) {
@@ -145,6 +147,8 @@ func TestFieldSupportDependsOnRelease(t *testing.T) {
 	fields.DropDisabled(sidecar, 28)
 	assert.Nil(t, sidecar.Spec.InitContainers[0].RestartPolicy, "sidecars are on from v1.29")
 	stop := parseObject(t, &corev1.Pod{}, "spec: {containers: [{name: c, lifecycle: {stopSignal: SIGUSR1}}]}")
-	assert.Equal(t, []string{"spec.containers[0].lifecycle.stopSignal has no effect: no release has its feature on, and " +
-		"the API server drops it"}, findingMessages(stop, 36))
+	assert.Equal(t, []string{"spec.containers[0].lifecycle.stopSignal is not modelled: it is SIGTERM"}, findingMessages(stop, 38))
+	isolated := parseObject(t, &corev1.Pod{}, "spec: {podNetwork: Isolated}")
+	assert.Equal(t, []string{"spec.podNetwork has no effect: no release has its feature on, and the API server drops it"},
+		findingMessages(isolated, 38))
 }

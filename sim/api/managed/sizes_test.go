@@ -21,8 +21,8 @@ func TestSizeEstimateMatchesRealEntry(t *testing.T) {
 	before := lease.Size()
 	at := metav1.Now()
 	lease.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: "kubelet", Operation: "Update", Time: &at,
-		APIVersion: "coordination.k8s.io/v1", FieldsType: "FieldsV1", FieldsV1: &metav1.FieldsV1{Raw: []byte(
+		APIVersion: "coordination.k8s.io/v1", FieldsType: "FieldsV1", FieldsV1: metav1.NewFieldsV1(
 			`{"f:metadata":{"f:ownerReferences":{".":{},"k:{\"uid\":\"58d37e9c-8fd6-4d40-8d64-0f5fb84d8a8d\"}":{}}},` +
-				`"f:spec":{"f:holderIdentity":{},"f:leaseDurationSeconds":{},"f:renewTime":{}}}`)}}}
+				`"f:spec":{"f:holderIdentity":{},"f:leaseDurationSeconds":{},"f:renewTime":{}}}`)}}
 	require.InEpsilon(t, lease.Size()-before, size, 0.1, "%d", lease.Size()-before)
 }

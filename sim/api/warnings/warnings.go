@@ -174,7 +174,7 @@ func warnContainer(release *api.Release, c *corev1.Container, at *field.Path, wa
 		name   string
 		values corev1.ResourceList
 	}{{"limits", c.Resources.Limits}, {"requests", c.Resources.Requests}} {
-		if value, ok := list.values[corev1.ResourceMemory]; ok && value.MilliValue()%1000 != 0 {
+		if value, ok := list.values[corev1.ResourceMemory]; ok && value.CmpInt64(value.Value()) < 0 { // Value rounds up
 			warn(at.Child("resources", list.name).Key(string(corev1.ResourceMemory)),
 				"fractional byte value %q is invalid, must be an integer", value.String())
 		}

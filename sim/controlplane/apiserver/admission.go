@@ -352,14 +352,16 @@ func (q *request) checkSingleDefaultClass(class *schedulingv1.PriorityClass) err
 func (q *request) priorityClass(name string) (*schedulingv1.PriorityClass, error) {
 	var found *schedulingv1.PriorityClass
 	if c := q.server.registryOf(api.PriorityClasses).cache; c != nil {
-		c.orderedKeys().Scan(func(key string) bool {
+		for key := range c.orderedKeys().All() {
 			class := c.decodeObject(c.get(key)).(*schedulingv1.PriorityClass)
 			if name != "" && class.Name == name ||
 				name == "" && class.GlobalDefault && (found == nil || class.Value < found.Value) {
 				found = class
 			}
-			return found == nil || name == ""
-		})
+			if found != nil && name != "" {
+				break
+			}
+		}
 	}
 	if found == nil && name != "" {
 		// the system classes are usable even before the post-start hook creates them
@@ -382,14 +384,13 @@ func (q *request) defaultStorageClass() (name *string) {
 		return nil
 	}
 	var newest *storagev1.StorageClass
-	c.orderedKeys().Scan(func(key string) bool {
+	for key := range c.orderedKeys().All() {
 		class := c.decodeObject(c.get(key)).(*storagev1.StorageClass)
 		if api.IsDefaultClass(class) && (newest == nil ||
 			newest.CreationTimestamp.Before(&class.CreationTimestamp)) {
 			newest, name = class, &class.Name
 		}
-		return true
-	})
+	}
 	return name
 }
 

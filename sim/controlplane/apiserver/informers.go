@@ -57,12 +57,11 @@ func (s *Server) cachedInNamespace(r *api.Resource, namespace string) []api.Obje
 	}
 	var found []api.Object
 	prefix := r.Key(namespace, "")
-	c.orderedKeys().Ascend(prefix, func(key string) bool {
+	for key := range c.orderedKeys().Ascend(prefix) {
 		if !strings.HasPrefix(key, prefix) {
-			return false
+			break
 		}
 		found = append(found, c.decodeObject(c.get(key)))
-		return true
-	})
+	}
 	return found
 }

@@ -186,10 +186,10 @@ func (s *Server) namespacePodSecurityWarnings(namespace string, level security.L
 	}
 	pods := map[string][]string{} // pod names by violation reason
 	var reasons []string
-	c.orderedKeys().Scan(func(key string) bool {
+	for key := range c.orderedKeys().All() {
 		pod := c.decodeObject(c.get(key)).(*corev1.Pod)
 		if pod.Namespace != namespace {
-			return true
+			continue
 		}
 		if found := s.evaluatePodSecurity(level, &pod.ObjectMeta, &pod.Spec); !found.Allowed {
 			why := found.ForbiddenReason()
@@ -198,8 +198,7 @@ func (s *Server) namespacePodSecurityWarnings(namespace string, level security.L
 			}
 			pods[why] = append(pods[why], pod.Name)
 		}
-		return true
-	})
+	}
 	if reasons == nil {
 		return nil
 	}

@@ -227,17 +227,18 @@ func (q *request) listCached() (*api.Response, error) {
 			}
 		}
 	default:
-		c.orderedKeys().Ascend(prefix, func(key string) bool {
+		for key := range c.orderedKeys().Ascend(prefix) {
 			if !strings.HasPrefix(key, prefix) {
-				return false
+				break
 			}
 			if l.reachedLimit() && selectsAll(&f, &scope) {
 				l.remaining++ // only count objects beyond the limit, without decoding them
-				return true
+				continue
 			}
-			v := c.get(key)
-			return l.add(v, c.decodeObject(v), scope)
-		})
+			if v := c.get(key); !l.add(v, c.decodeObject(v), scope) {
+				break
+			}
+		}
 	}
 	return l.response(), nil
 }

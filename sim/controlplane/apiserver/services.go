@@ -333,7 +333,7 @@ func (s *Server) usedNodePorts(namespace, name string) map[int32]bool {
 	if c == nil {
 		return used
 	}
-	c.orderedKeys().Scan(func(key string) bool {
+	for key := range c.orderedKeys().All() {
 		svc := c.decodeObject(c.get(key)).(*corev1.Service)
 		if svc.Namespace != namespace || svc.Name != name {
 			used[svc.Spec.HealthCheckNodePort] = true
@@ -341,8 +341,7 @@ func (s *Server) usedNodePorts(namespace, name string) map[int32]bool {
 				used[svc.Spec.Ports[i].NodePort] = true
 			}
 		}
-		return true
-	})
+	}
 	delete(used, 0)
 	return used
 }

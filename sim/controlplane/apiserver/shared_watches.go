@@ -37,10 +37,9 @@ type subscriber struct {
 func (c *watchCache) sharedWatchesFor(s *api.Subscription) *sharedWatches {
 	if c.shared == nil {
 		objects := make([]api.Object, 0, len(c.objects))
-		c.orderedKeys().Scan(func(key string) bool {
+		for key := range c.orderedKeys().All() {
 			objects = append(objects, c.decodeObject(c.get(key)))
-			return true
-		})
+		}
 		c.shared = &sharedWatches{cache: c, snapshot: api.NewSnapshot(s.Index, objects)}
 	}
 	return c.shared

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/tidwall/btree"
+	"github.com/tidwall/btree/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"ksim/sim"

@@ -123,10 +123,9 @@ func (q *request) callWebhooks(p *sim.Proc) error {
 // cachedObjects returns all objects in a resource's watch cache, in key order.
 func (s *Server) cachedObjects(r *api.Resource) (all []api.Object) {
 	if c := s.registryOf(r).cache; c != nil && len(c.objects) > 0 {
-		c.orderedKeys().Scan(func(key string) bool {
+		for key := range c.orderedKeys().All() {
 			all = append(all, c.decodeObject(c.get(key)))
-			return true
-		})
+		}
 	}
 	return all
 }

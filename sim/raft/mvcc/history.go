@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidwall/btree"
+	"github.com/tidwall/btree/v2"
 )
 
 // keyChange records that kv replaced prev, which is nil for a new key. If kv.Version is 0, the key was deleted.
@@ -32,9 +32,6 @@ func (c *keyChange) event(withPrev bool) Event {
 // keyIndexTree maps each existing key to its latest version.
 type keyIndexTree = btree.Map[string, *KeyValue]
 
-// btreeDegree is the degree of the B-tree, as in etcd's own index (server/storage/mvcc/index.go, v3.6).
-const btreeDegree = 32
-
 // history holds the content of a store: the latest version of every key, and all changes since the last compaction.
 type history struct {
 	latestVersions *keyIndexTree
@@ -46,12 +43,12 @@ type history struct {
 }
 
 func newHistory(shared *SharedHistory) *history {
-	return &history{latestVersions: btree.NewMap[string, *KeyValue](btreeDegree), shared: shared}
+	return &history{latestVersions: btree.NewMap[string, *KeyValue](), shared: shared}
 }
 
 // clone returns an independent copy of the history. It takes constant time, because the tree and the list of changes are copied on write.
 func (h *history) clone() *history {
-	return &history{latestVersions: h.latestVersions.Copy(), changes: slices.Clip(h.changes), shared: h.shared, compactRevision: h.compactRevision}
+	return &history{latestVersions: h.latestVersions.Clone(), changes: slices.Clip(h.changes), shared: h.shared, compactRevision: h.compactRevision}
 }
 
 // add appends the change from prev to kv, and returns the stored version, which is equal to kv.
@@ -68,8 +65,7 @@ func (h *history) add(kv KeyValue, prev *KeyValue) *KeyValue {
 
 // get returns the latest version of a key, or nil if the key does not exist.
 func (h *history) get(key string) *KeyValue {
-	kv, _ := h.latestVersions.Get(key)
-	return kv
+	return h.latestVersions.Get(key)
 }
 
 // changesFrom returns the changes of the given revision and all later ones. The caller must not modify them.

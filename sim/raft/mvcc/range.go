@@ -63,7 +63,7 @@ func (v rangeView) count() int {
 // countKeysBefore returns how many existing keys sort before key.
 func (v rangeView) countKeysBefore(key string) int {
 	return sort.Search(v.latestVersions.Len(), func(i int) bool {
-		k, _, _ := v.latestVersions.GetAt(i)
+		k, _ := v.latestVersions.GetAt(i)
 		return k >= key
 	})
 }
@@ -83,9 +83,9 @@ func (v rangeView) each(fn func(*KeyValue) bool) {
 			more = fn(v.changedSinceRevision[deleted[0]].kv)
 		}
 	}
-	v.latestVersions.Ascend(v.start, func(key string, kv *KeyValue) bool {
-		if v.end != "" && key >= v.end {
-			return false
+	for key, kv := range v.latestVersions.Ascend(v.start) {
+		if !more || v.end != "" && key >= v.end {
+			break
 		}
 		visitDeletedBefore(key)
 		if past, changed := v.changedSinceRevision[key]; changed {
@@ -94,7 +94,6 @@ func (v rangeView) each(fn func(*KeyValue) bool) {
 		if more && kv != nil {
 			more = fn(kv)
 		}
-		return more
-	})
+	}
 	visitDeletedBefore("")
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/olekukonko/tablewriter"
-
 	"ksim/sim"
 	"ksim/sim/raft"
 )
@@ -66,14 +64,6 @@ func (c *invocation) printJSON(v any) {
 		return
 	}
 	c.Printf("%s\n", text)
-}
-
-func (c *invocation) printTable(header []string, rows [][]string) {
-	table := tablewriter.NewWriter(c.Stdout)
-	table.SetHeader(header)
-	table.AppendBulk(rows)
-	table.SetAlignment(tablewriter.ALIGN_RIGHT)
-	table.Render()
 }
 
 // printRows prints a table's rows as comma-separated lines, which is the simple format for such results.

@@ -229,3 +229,15 @@ func TestUnmodeledOptionsAreNotIgnored(t *testing.T) {
 	require.NotEmpty(t, notices)
 	require.Equal(t, "etcdctl --max-recv-bytes has no effect", notices[len(notices)-1].What)
 }
+
+func TestTablesHaveUnicodeBordersSinceEtcd37(t *testing.T) {
+	r := newTestCluster(t)
+	for release, want := range map[string]string{
+		"v1.36": `^\+-+\+[-+]+\n\| +ID +\| STATUS +\|.*\n\+[-+]+\n(\|.*\|\n)+\+[-+]+\n$`,
+		"v1.37": `^┌─+┬[─┬]+┐\n│ +ID +│ STATUS +│.*\n├[─┼]+┤\n(│.*│\n)+└[─┴]+┘\n$`,
+	} {
+		r.useRelease(release)
+		stdout, stderr, _ := r.runCommand("etcdctl member list -w table")
+		assert.Regexp(t, want, stdout, "%s: %s", release, stderr)
+	}
+}

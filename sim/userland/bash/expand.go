@@ -27,6 +27,11 @@ func (r *runner) reportExpansionError(io program.Streams, err error) {
 	if errors.Is(err, errReported) {
 		return
 	}
+	if strings.Contains(err.Error(), "expansion would exceed") { // The expand package exports no type for its limits.
+		r.refuse(io, 1, "an expansion of more than %d MiB or a million words is not modelled by ksim", maxExpansionBytes>>20)
+		r.exiting, r.abortCommandOnly = true, true
+		return
+	}
 	var unset expand.UnsetParameterError
 	if errors.As(err, &unset) {
 		r.exiting = true
@@ -34,6 +39,9 @@ func (r *runner) reportExpansionError(io program.Streams, err error) {
 	}
 	r.fail(io, 1, "%v", err)
 }
+
+// maxExpansionBytes is the expand package's limit for the result of one expansion.
+const maxExpansionBytes = 16 << 20
 
 // expandFields expands words into arguments. On failure it prints an error and returns false.
 func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]string, bool) {
@@ -43,10 +51,6 @@ func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]stri
 	var list []string
 	for _, word := range words {
 		fields, err := expandWord(r, word, io, expandIntoFields)
-		if err != nil && braceWordCount(word) > maxBraceWords {
-			r.refuse(io, 1, "a brace expansion of more than %d words is not modelled by ksim; use seq", maxBraceWords)
-			return nil, false
-		}
 		if err != nil {
 			r.reportExpansionError(io, err)
 			return nil, false
@@ -359,6 +363,9 @@ func (r *runner) estimateReplacementSize(words ...*syntax.Word) int {
 	}
 	// Ignore the result: an exceeded budget is reported when the caller charges the returned size to it.
 	r.Budget.Spend(r.proc, program.WorkSteps, read/bytesPerBudgetStep)
+	if read > maxExpansionBytes {
+		size += read // The expansion may fail, and then cannot be measured. A variable that keeps doubling must still run out of memory.
+	}
 	return min(size, expansionSizeEstimateCap)
 }
 
@@ -410,9 +417,6 @@ func braceExpansionSize(word *syntax.Word) int {
 	}
 	return count * max(int(word.End().Offset()-word.Pos().Offset())/2, 1)
 }
-
-// maxBraceWords is the expand package's limit for one brace expansion.
-const maxBraceWords = 16384
 
 // braceWordCount estimates how many words a word's brace expansion produces. It returns 0 if the word has no braces.
 func braceWordCount(word *syntax.Word) int {

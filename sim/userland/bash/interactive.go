@@ -6,6 +6,8 @@ import (
 	"path"
 	"strings"
 
+	"mvdan.cc/sh/v3/syntax"
+
 	"ksim/sim"
 	"ksim/sim/userland/program"
 )
@@ -59,7 +61,7 @@ func (s *Shell) readAndRunCommand(p *sim.Proc, io program.Streams) {
 		text += line
 		file, err := Parse(text, s.Vars)
 		switch {
-		case strings.HasSuffix(text, "\\\n") || IsIncompleteInput(err):
+		case strings.HasSuffix(text, "\\\n") || syntax.IsIncomplete(err):
 			continue
 		case err != nil:
 			s.LastExitStatus = program.ExitUsage

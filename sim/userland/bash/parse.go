@@ -1,7 +1,9 @@
 package bash
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,8 +47,40 @@ func parse(text string) (*syntax.File, error) {
 	if err := checkNesting(text); err != nil {
 		return nil, err
 	}
-	return syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(text), "")
+	file, err := syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(text), "")
+	if syntax.IsIncomplete(err) {
+		// The missing "done" or ")" may be inside an unclosed here-document, which is then the better explanation.
+		lenient := syntax.NewParser(syntax.Variant(syntax.LangBash), syntax.RecoverErrors(maxSyntaxNesting))
+		if recovered, failure := lenient.Parse(strings.NewReader(text), ""); failure == nil {
+			err = cmp.Or(checkHereDocumentsAreClosed(recovered), err)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := checkHereDocumentsAreClosed(file); err != nil {
+		return nil, err
+	}
+	return file, nil
 }
+
+// checkHereDocumentsAreClosed returns an error for a here-document that lacks its closing word. The parser ends such a document at the
+// end of the text, but a prompt must wait for more lines, and in a script the document would swallow all later commands.
+func checkHereDocumentsAreClosed(file *syntax.File) error {
+	for node := range syntax.Preorder(file) {
+		redirect, ok := node.(*syntax.Redirect)
+		if !ok || redirect.Op != syntax.Hdoc && redirect.Op != syntax.DashHdoc || redirect.ClosePos.IsValid() {
+			continue
+		}
+		var word strings.Builder
+		_ = syntax.NewPrinter().Print(&word, redirect.Word) // cannot fail: the printer supports words, and a Builder never fails
+		return syntax.ParseError{Pos: redirect.Pos(), Incomplete: true,
+			Text: fmt.Sprintf("unclosed here-document %#q", quoteRemover.Replace(word.String()))}
+	}
+	return nil
+}
+
+var quoteRemover = strings.NewReplacer(`"`, "", "'", "", `\`, "")
 
 var trailingIdentifierPattern = regexp.MustCompile(`[A-Za-z_]\w*$`)
 
@@ -132,11 +166,4 @@ func rewriteLengthExpansions(file *syntax.File, isAssociative func(name string) 
 		}
 		return true
 	})
-}
-
-// IsIncompleteInput reports whether a parse error could be resolved by more input. Unlike syntax.IsIncomplete, it also
-// recognizes an unclosed here-document with a quoted delimiter.
-func IsIncompleteInput(err error) bool {
-	var parseErr syntax.ParseError
-	return syntax.IsIncomplete(err) || errors.As(err, &parseErr) && strings.HasPrefix(parseErr.Text, "unclosed here-document")
 }

@@ -298,6 +298,9 @@ func CheckSupported(stmt *syntax.Stmt) error {
 		if cmd.Variant.Value == "nameref" {
 			return sim.Refusalf("nameref is not modelled by ksim")
 		}
+		if len(cmd.Assigns) > 0 {
+			return sim.Refusalf("an assignment before %s is not modelled by ksim; put a semicolon between them", cmd.Variant.Value)
+		}
 	}
 	return nil
 }

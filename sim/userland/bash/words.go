@@ -219,6 +219,7 @@ func (e *wordExpander) replaceAnchored(exp *syntax.ParamExp) *syntax.ParamExp {
 		e.recordError(sim.Refusalf("${%s/#...} and ${%[1]s/%%...} are not modelled by ksim for this kind of variable", name))
 	}
 	if !v.Set {
+		exp.Repl = nil // Bash replaces nothing in an unset variable, but the expand package would insert the text.
 		return exp
 	}
 	glob, err := expandWord(e.runner, exp.Repl.Orig, e.streams, expand.Pattern)

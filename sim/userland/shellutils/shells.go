@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"mvdan.cc/sh/v3/syntax"
+
 	"ksim/sim/userland/bash"
 	"ksim/sim/userland/program"
 )
@@ -62,7 +64,7 @@ func runScriptFromStdin(shell *bash.Shell, c *program.Call) int {
 		line := c.Stdin.ReadLine(c.Proc)
 		text += line
 		file, err := bash.Parse(text, nil)
-		if line != "" && (strings.HasSuffix(text, "\\\n") || bash.IsIncompleteInput(err)) {
+		if line != "" && (strings.HasSuffix(text, "\\\n") || syntax.IsIncomplete(err)) {
 			continue
 		}
 		if line == "" || err != nil {

@@ -67,7 +67,7 @@ func (c Card) PNG() ([]byte, error) {
 		return nil, err
 	}
 	var out bytes.Buffer
-	err = png.Encode(&out, canvas.Paletted)
+	err = (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, canvas.Paletted)
 	return out.Bytes(), err
 }
 

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api/crd"
-	"ksim/sim/api/fields"
 	"ksim/sim/shell/kubectl/explain"
 )
 
@@ -95,9 +94,6 @@ func (b *documentBuilder) defineStructSchema(t reflect.Type) string {
 	properties := jsonObject{}
 	var required []string
 	for _, f := range b.typeDefinitions.Fields(t, b.builtinCatalog.Release) {
-		if !fields.ExistsInRelease(f.DeclaredIn, f.Name, b.minorVersion) {
-			continue
-		}
 		properties[f.Name] = b.propertySchema(&f)
 		if f.Required && !isCRDType(t) {
 			required = append(required, f.Name)

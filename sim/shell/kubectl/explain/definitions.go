@@ -9,6 +9,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/fields"
 )
 
 // Models the content of the API server's OpenAPI definitions, apart from the documentation of the types
@@ -47,9 +48,10 @@ func (d Definitions) lookup(t reflect.Type) (def openAPIDefinition, known bool) 
 	return d["k8sio_api_"+strings.ReplaceAll(path, "/", "_")+"_"+t.Name()], ours
 }
 
-// Fields returns the fields of struct type t, sorted by name and documented as by an API server of the given release.
+// Fields returns the fields of struct type t that the given release has, sorted by name and documented as by its API server.
 func (d Definitions) Fields(t reflect.Type, release *api.Release) []Field {
-	list, docs := fieldsOf(t), fieldDocsOf(t)
+	list := slices.DeleteFunc(fieldsOf(t), func(f Field) bool { return !fields.ExistsInRelease(f.DeclaredIn, f.Name, release.Minor) })
+	docs := fieldDocsOf(t)
 	def, known := d.lookup(t)
 	for i := range list {
 		f := &list[i]
