@@ -14,11 +14,13 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 120 }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.27.x # go.mod would select 1.27.0, without later fixes
           cache-dependency-path: '**/go.sum'
+      - uses: actions/setup-node@v5
+        with: {node-version: 26}
       # .ci/run uses micromamba to install the real kubectl, helm, k9s and etcd for the tests of ksim serve.
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run

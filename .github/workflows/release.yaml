@@ -7,9 +7,9 @@ jobs:
     runs-on: ubuntu-latest
     environment: {name: github-pages, url: '${{ steps.published.outputs.page_url }}'}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
-        with: {go-version-file: go.mod}
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with: {go-version: 1.27.x} # go.mod would select 1.27.0, without later fixes
       - id: pages
         uses: actions/configure-pages@v5
       - run: .ci/release "$GITHUB_REF_NAME" release '${{ steps.pages.outputs.base_url }}'
