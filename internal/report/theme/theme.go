@@ -18,7 +18,7 @@ var VariablesCSS string
 var BaseCSS string
 
 // FontWOFF2 is the typeface Inter with all weights and the Latin alphabet, in WOFF2 format. It is the file
-// inter-latin-wght-normal.woff2 of the npm package @fontsource-variable/inter 5.3.2.
+// inter-latin-wght-normal.woff2 of the npm package @fontsource-variable/inter 6.0.3.
 //
 //go:embed inter.woff2
 var FontWOFF2 string
