@@ -38,9 +38,8 @@ func secretController() ksim.Controller {
 			err := c.Get(key, &configMap)
 			if err == nil {
 				owner := metav1.NewControllerRef(&configMap, corev1.SchemeGroupVersion.WithKind("ConfigMap"))
-				err = c.Create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{
-					Namespace: key.Namespace, Name: key.Name, OwnerReferences: []metav1.OwnerReference{*owner},
-				}})
+				err = c.Create(&corev1.Secret{
+					Namespace: key.Namespace, Name: key.Name, OwnerReferences: []metav1.OwnerReference{*owner}})
 			}
 			if apierrors.IsNotFound(err) || apierrors.IsAlreadyExists(err) {
 				return 0, nil
@@ -248,7 +247,7 @@ func unstructuredOf(apiVersion, kind string) *unstructured.Unstructured {
 func TestTheClientReadsAndWrites(t *testing.T) {
 	var kept *ksim.Client
 	cluster := startWithReconciler(t, func(c *ksim.Client) (time.Duration, error) {
-		configMap := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "one"}}
+		configMap := &corev1.ConfigMap{Namespace: "default", Name: "one"}
 		assert.NoError(t, c.Create(configMap))
 		stale := configMap.DeepCopy()
 		configMap.Labels = map[string]string{"a": "b"}
@@ -301,7 +300,7 @@ func startWithClient(t *testing.T, settings ...string) (cluster *ksim.Cluster, u
 
 func TestAControllersJobThatIsNotSimulatedGivesANotice(t *testing.T) {
 	cluster, use := startWithClient(t)
-	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "migrate"}}
+	job := &batchv1.Job{Namespace: "default", Name: "migrate"}
 	job.Spec.Template.Spec = corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever,
 		Containers: []corev1.Container{{Name: "main", Image: "example", Command: []string{"/migrate"}}}}
 	use(func(c *ksim.Client) { assert.NoError(t, c.Create(job)) })

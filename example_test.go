@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim"
@@ -73,8 +72,8 @@ func ExampleController() {
 		For:     &corev1.Namespace{},
 		Reconcile: func(c *ksim.Client, key types.NamespacedName) (time.Duration, error) {
 			err := c.Create(&corev1.ConfigMap{
-				ObjectMeta: metav1.ObjectMeta{Namespace: key.Name, Name: "welcome"},
-				Data:       map[string]string{"text": "Hello, " + key.Name},
+				Namespace: key.Name, Name: "welcome",
+				Data: map[string]string{"text": "Hello, " + key.Name},
 			})
 			// The ConfigMap already exists, or the Namespace was deleted.
 			if apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) {

@@ -174,7 +174,7 @@ var nameContinuationPattern = regexp.MustCompile(`^(,? (?:and|with) .*?)(?:: |\.
 // parentheses, what is modeled, and what is left out.
 func parseProvenanceComments(group *ast.CommentGroup) []modeledComponent {
 	var all []modeledComponent
-	for _, paragraph := range strings.Split(group.Text(), "\n\n") {
+	for paragraph := range strings.SplitSeq(group.Text(), "\n\n") {
 		text, ok := strings.CutPrefix(strings.Join(strings.Fields(paragraph), " "), "Models ")
 		if !ok {
 			continue

@@ -23,8 +23,8 @@ func TestHistoryRoundTrip(t *testing.T) {
 				Component: text.Draw(t, "Component"), Reason: text.Draw(t, "Reason"), Object: text.Draw(t, "Object"),
 				Message: text.Draw(t, "Message"), Since: EventID(number.Draw(t, "Since")),
 				Wait: time.Duration(number.Draw(t, "Wait")), Setting: text.Draw(t, "Setting"),
-				Related: text.Draw(t, "Related"), Details: Details{How: text.Draw(t, "How"), Name: text.Draw(t, "Name"),
-					Count: number.Draw(t, "Count"), Total: number.Draw(t, "Of")}}
+				Related: text.Draw(t, "Related"), How: text.Draw(t, "How"), Name: text.Draw(t, "Name"),
+				Count: number.Draw(t, "Count"), Total: number.Draw(t, "Of")}
 			for range rapid.IntRange(1, 2*historyChunkSize).Draw(t, "times") {
 				event.Cause++
 				h.add(&event)

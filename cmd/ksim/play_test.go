@@ -347,7 +347,7 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 		}
 		t.Run(c.commands+" "+c.at, func(t *testing.T) {
 			keys := []string{}
-			for _, command := range strings.Split(c.commands, "; ") {
+			for command := range strings.SplitSeq(c.commands, "; ") {
 				keys = append(keys, "$", command, "enter")
 			}
 			shown := screenAfterForecast(t, newPlaygroundSession(t), 156, 24, append(keys, ":", c.at, "enter")...)

@@ -114,11 +114,11 @@ func TestDocumentsQuoteCurrentOutput(t *testing.T) {
 				}
 				return
 			}
-			for i := len(quotes) - 1; i >= 0; i-- {
+			for i, quote := range slices.Backward(quotes) {
 				if stripWallTime(printed[i]) == stripWallTime(shown[i]) {
 					continue
 				}
-				text = text[:quotes[i][4]] + printed[i] + text[quotes[i][5]:]
+				text = text[:quote[4]] + printed[i] + text[quote[5]:]
 			}
 			require.NoError(t, os.WriteFile(filepath.Join("..", "..", document), []byte(text), 0o644))
 		})

@@ -556,7 +556,7 @@ func (m *manifestChecker) canSimulateContainer(container *source.Node, path stri
 // lookup returns the YAML node at the given dot-separated path, or nil if there is none.
 func (m *manifestChecker) lookup(path string) *source.Node {
 	n := m.root
-	for _, key := range strings.Split(path, ".") {
+	for key := range strings.SplitSeq(path, ".") {
 		n = n.Get(key)
 		if n == nil {
 			return nil

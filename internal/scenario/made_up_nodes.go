@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/scenario/dump"
 	"ksim/sim/api"
@@ -49,7 +48,7 @@ func makeUpNodes(counts string, release *api.Release) (file dump.File, assumed s
 	if err != nil {
 		return dump.File{}, "", err
 	}
-	list := corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}}
+	list := corev1.NodeList{APIVersion: "v1", Kind: "NodeList"}
 	var zoneNames []string
 	for i := range zones {
 		zone := string(rune('a' + i))
@@ -91,7 +90,7 @@ func makeUpNode(name, zone string, release *api.Release) corev1.Node {
 		corev1.LabelFailureDomainBetaRegion: region,
 		corev1.LabelInstanceType:            instanceType,
 	}
-	return corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}, Status: corev1.NodeStatus{
+	return corev1.Node{Name: name, Labels: labels, Status: corev1.NodeStatus{
 		Capacity:    size,
 		Allocatable: size,
 		Conditions:  []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},

@@ -417,8 +417,7 @@ func (s *Scenario) checkVariedParams() error {
 				continue
 			}
 			variant, err := parse(s.sourceFile, append(slices.Clone(s.overrides), Param{v.Name, value}), nil)
-			var wrong *source.Problems
-			if errors.As(err, &wrong) {
+			if wrong, ok := errors.AsType[*source.Problems](err); ok {
 				problems.Merge(wrong)
 				continue
 			}

@@ -13,10 +13,10 @@ import (
 
 func testPod() *corev1.Pod {
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: "web-5cbc979cf6-x1z2y", Namespace: "default",
-			Labels: map[string]string{"app": "web", "pod-template-hash": "5cbc979cf6"},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-5cbc979cf6",
-				UID: "3c1f0a8e-6f5b-4d6c-9d3a-0d1a2b3c4d5e"}}},
+		Name: "web-5cbc979cf6-x1z2y", Namespace: "default",
+		Labels: map[string]string{"app": "web", "pod-template-hash": "5cbc979cf6"},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-5cbc979cf6",
+			UID: "3c1f0a8e-6f5b-4d6c-9d3a-0d1a2b3c4d5e"}},
 		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "nginx:1.28",
 			Ports: []corev1.ContainerPort{{ContainerPort: 80}},
 			Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{

@@ -24,11 +24,11 @@ import (
 
 func testLease() *coordinationv1.Lease {
 	return &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease", Name: "worker-1",
-			UID:               "5f2c2cbe-5a0a-4d0e-8d13-4d3f4a1c6f10",
-			CreationTimestamp: metav1.Unix(1767225600, 0),
-			OwnerReferences:   []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: "worker-1", UID: "u-1"}}},
-		Spec: coordinationv1.LeaseSpec{HolderIdentity: ptr.To("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
+		Namespace: "kube-node-lease", Name: "worker-1",
+		UID:               "5f2c2cbe-5a0a-4d0e-8d13-4d3f4a1c6f10",
+		CreationTimestamp: metav1.Unix(1767225600, 0),
+		OwnerReferences:   []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: "worker-1", UID: "u-1"}},
+		Spec: coordinationv1.LeaseSpec{HolderIdentity: new("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
 			RenewTime: &metav1.MicroTime{Time: time.Unix(1767225600, 123456000)}},
 	}
 }
@@ -232,12 +232,12 @@ func TestSameLabels(t *testing.T) {
 func TestDirectEtcdWriteIsValidatedAndDefaulted(t *testing.T) {
 	const key = "/registry/controllers/default/web"
 	codec := NewCodec()
-	rc := &corev1.ReplicationController{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
+	rc := &corev1.ReplicationController{Namespace: "default", Name: "web"}
 	value, err := Encode(rc)
 	require.NoError(t, err)
 	assert.ErrorContains(t, codec.ValidateDirectWrite(key, value), "spec.template: Required value")
 
-	rc.Spec.Template = &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web"}},
+	rc.Spec.Template = &corev1.PodTemplateSpec{Labels: map[string]string{"app": "web"},
 		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "nginx"}}}}
 	value, err = Encode(rc)
 	require.NoError(t, err)

@@ -25,7 +25,7 @@ func WorkloadOf(pod *corev1.Pod) (key WorkloadKey, ok bool) {
 	if owner == nil {
 		return key, false
 	}
-	key = WorkloadKey{Kind: owner.Kind, Key: Key{Namespace: pod.Namespace, Name: owner.Name}}
+	key = WorkloadKey{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
 	deployment, hasHash := strings.CutSuffix(owner.Name, "-"+pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
 	if owner.Kind == "ReplicaSet" && hasHash {
 		key.Kind = "Deployment"

@@ -6,14 +6,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/utils/ptr"
 )
 
 func TestPodEditsGiveWayToAChangedTemplate(t *testing.T) {
 	cpu := func(amount string) corev1.ResourceList {
 		return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(amount)}
 	}
-	original := &corev1.PodTemplateSpec{Spec: corev1.PodSpec{RuntimeClassName: ptr.To("kata"), Containers: []corev1.Container{{Name: "app"}}}}
+	original := &corev1.PodTemplateSpec{Spec: corev1.PodSpec{RuntimeClassName: new("kata"), Containers: []corev1.Container{{Name: "app"}}}}
 	original.Annotations = map[string]string{"linkerd.io/inject": "enabled", "vault.hashicorp.com/agent-inject": "false"}
 	edits := &PodEdits{OriginalTemplate: original, NodeSelector: map[string]string{"pool": "x"},
 		Containers: []corev1.Container{{Name: "proxy", Image: "linkerd/proxy"}, {Name: "daprd"}},

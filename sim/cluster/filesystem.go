@@ -58,7 +58,7 @@ UBUNTU_CODENAME=noble
 func (h *host) installOSFiles() {
 	disk := h.machine.Disk()
 	makeAll := func(list string) {
-		for _, dir := range strings.Fields(list) {
+		for dir := range strings.FieldsSeq(list) {
 			disk.MakeDir(dir)
 		}
 	}
@@ -70,7 +70,7 @@ func (h *host) installOSFiles() {
 		special[hardware.SocketFile] += " /run/containerd/containerd.sock"
 	}
 	for kind, list := range special { // any order: each kind of special file has its own paths
-		for _, path := range strings.Fields(list) {
+		for path := range strings.FieldsSeq(list) {
 			h.writeContent(path, kind)
 		}
 	}

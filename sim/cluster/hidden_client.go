@@ -13,7 +13,7 @@ import (
 //
 // Call it before the simulation runs. No other machine may have the name.
 func (c *Cluster) AddHiddenClient(name string) *hardware.Machine {
-	h := &host{Machine: spec.Machine{Name: name, Roles: []spec.Role{spec.RoleAdmin}}, isHiddenClient: true}
+	h := &host{Name: name, Roles: []spec.Role{spec.RoleAdmin}, isHiddenClient: true}
 	c.addHost(h)
 	c.installAdminMachine(h)
 	if c.spec.CertificateAge > 0 {

@@ -254,8 +254,8 @@ func (i *kubeadmInstaller) retryRequestAs(user, server string, r *api.Request) {
 // defaultStorageClass returns the cluster's default StorageClass. Like those of the major clouds, it provisions a disk
 // when the first pod uses it, in that pod's zone.
 func defaultStorageClass() *storagev1.StorageClass {
-	return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "standard",
-		Annotations: map[string]string{api.DefaultClassAnnotation: "true"}}, Provisioner: provisioner.SyntheticDiskDriver,
+	return &storagev1.StorageClass{Name: "standard",
+		Annotations: map[string]string{api.DefaultClassAnnotation: "true"}, Provisioner: provisioner.SyntheticDiskDriver,
 		VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
@@ -18,7 +17,7 @@ func TestRulesOfAServiceFreezeWithTheControlPlane(t *testing.T) {
 	c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallKubeadm, 2))
 	web := newDeployment("web", 2)
 	web.Spec.Template.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 80}}
-	mustCreate(t, c, web, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "default"},
+	mustCreate(t, c, web, &corev1.Service{Name: "web", Namespace: "default",
 		Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "web"}, Ports: []corev1.ServicePort{{Port: 80}}}})
 	runFor(t, c, 20*time.Second)
 	address := ""

@@ -60,9 +60,9 @@ func (c *Cluster) isImportedControlPlane(m *hardware.Machine) bool {
 func (c *Cluster) flowEndpointAt(m *hardware.Machine, address string) flowEndpoint {
 	ip, _ := netip.ParseAddr(address) // an invalid address matches no ipBlock
 	if m == nil {
-		return flowEndpoint{ip, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem,
-			Labels: map[string]string{"k8s-app": "kube-dns"}}, Spec: corev1.PodSpec{Containers: []corev1.Container{{
-			Ports: []corev1.ContainerPort{{Name: "dns", ContainerPort: 53, Protocol: corev1.ProtocolUDP}}}}}}}
+		return flowEndpoint{ip, &corev1.Pod{Namespace: metav1.NamespaceSystem,
+			Labels: map[string]string{"k8s-app": "kube-dns"}, Spec: corev1.PodSpec{Containers: []corev1.Container{{
+				Ports: []corev1.ContainerPort{{Name: "dns", ContainerPort: 53, Protocol: corev1.ProtocolUDP}}}}}}}
 	}
 	if runtime := c.Containerd(m.Name); runtime != nil && address != m.IP() {
 		uid := runtime.PodUIDForIP(address)

@@ -140,11 +140,11 @@ func (c *objectCache) merge(added []cachedObject) {
 	end := len(c.objects)
 	c.etcdEntries = append(c.etcdEntries, make([]*mvcc.KeyValue, len(added))...)
 	c.objects = append(c.objects, make([]api.Object, len(added))...)
-	for i := len(added) - 1; i >= 0; i-- {
-		at, _ := slices.BinarySearchFunc(c.etcdEntries[:end], added[i].entry, compareByEtcdKey)
+	for i, a := range slices.Backward(added) {
+		at, _ := slices.BinarySearchFunc(c.etcdEntries[:end], a.entry, compareByEtcdKey)
 		copy(c.etcdEntries[at+i+1:], c.etcdEntries[at:end])
 		copy(c.objects[at+i+1:], c.objects[at:end])
-		c.etcdEntries[at+i], c.objects[at+i] = added[i].entry, added[i].object
+		c.etcdEntries[at+i], c.objects[at+i] = a.entry, a.object
 		end = at
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
 
 	"ksim/sim/api"
@@ -28,7 +27,7 @@ func TestObjectCacheFollowsChanges(t *testing.T) {
 			if was != nil {
 				require.Equal(t, fmt.Sprintf("%s@%d", kv.Key, was.ModRevision), before.GetName())
 			}
-			return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("%s@%d", kv.Key, kv.ModRevision)}}
+			return &corev1.Pod{Name: fmt.Sprintf("%s@%d", kv.Key, kv.ModRevision)}
 		}
 		for range rapid.IntRange(1, 8).Draw(t, "looks") {
 			for range rapid.IntRange(0, 12).Draw(t, "changes") {

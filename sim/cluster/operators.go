@@ -126,8 +126,8 @@ func (o *secretOperator) createSecret(p *sim.Proc, obj *unstructured.Unstructure
 		}
 	}
 	spec, _, _ := unstructured.NestedMap(obj.Object, "spec")
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: obj.GetNamespace(), Name: name,
-		Annotations: generatedSecretAnnotations(o.container)}, Type: o.secretType, Data: map[string][]byte{}}
+	secret := &corev1.Secret{Namespace: obj.GetNamespace(), Name: name,
+		Annotations: generatedSecretAnnotations(o.container), Type: o.secretType, Data: map[string][]byte{}}
 	for _, key := range o.keys(spec) {
 		secret.Data[key] = []byte("ksim")
 	}

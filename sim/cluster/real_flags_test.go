@@ -56,7 +56,7 @@ func (r *programRig) try(change string) (result string, notices []string) {
 		return name
 	}
 	args, environment := slices.Clone(r.args), map[string]string{}
-	for _, word := range strings.Fields(change) {
+	for word := range strings.FieldsSeq(change) {
 		args = slices.DeleteFunc(args, func(arg string) bool { return name(arg) == name(word) })
 		if variable, value, ok := strings.Cut(word, "="); ok && word[0] != '-' {
 			environment[variable] = value

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -96,7 +95,7 @@ func certgenSecrets(container *containerd.Container) []*corev1.Secret {
 		return nil
 	}
 	madeUp := []byte("ksim")
-	return []*corev1.Secret{{ObjectMeta: metav1.ObjectMeta{Name: *name}, Data: map[string][]byte{"ca": madeUp, *certKey: madeUp, *keyKey: madeUp}}}
+	return []*corev1.Secret{{Name: *name, Data: map[string][]byte{"ca": madeUp, *certKey: madeUp, *keyKey: madeUp}}}
 }
 
 // containerAPIClients returns an administrator client for reads, and a client that impersonates the container's ServiceAccount
@@ -119,7 +118,7 @@ func requiredSecrets(pods []*corev1.Pod) []*corev1.Secret {
 		at := slices.IndexFunc(all, func(s *corev1.Secret) bool { return s.Name == name })
 		if at < 0 {
 			at = len(all)
-			all = append(all, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string][]byte{}})
+			all = append(all, &corev1.Secret{Name: name, Data: map[string][]byte{}})
 		}
 		for _, key := range keys {
 			all[at].Data[key] = []byte("ksim")

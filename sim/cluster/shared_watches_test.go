@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/thorough"
 	"ksim/sim"
@@ -22,7 +21,7 @@ import (
 
 // newNodePortService returns the i-th Service of a test. Every other one has the traffic policy Local.
 func newNodePortService(i int) *corev1.Service {
-	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("app-", i), Namespace: "default"},
+	s := &corev1.Service{Name: fmt.Sprint("app-", i), Namespace: "default",
 		Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeNodePort, ClusterIP: fmt.Sprint("10.96.1.", i+1),
 			Ports: []corev1.ServicePort{{Port: 80, NodePort: int32(30100 + i)}}}}
 	if i%2 == 1 {
@@ -38,8 +37,8 @@ func randomServiceWrite(random *rand.Rand, workers int) *api.Request {
 	port := int32(8080)
 	node := fmt.Sprint("worker-", 1+random.IntN(workers))
 	slice := &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4,
-		ObjectMeta: metav1.ObjectMeta{Name: service.Name, Namespace: "default",
-			Labels: map[string]string{discoveryv1.LabelServiceName: service.Name}},
+		Name: service.Name, Namespace: "default",
+		Labels:    map[string]string{discoveryv1.LabelServiceName: service.Name},
 		Ports:     []discoveryv1.EndpointPort{{Port: &port}},
 		Endpoints: []discoveryv1.Endpoint{{Addresses: []string{fmt.Sprint("10.244.9.", 1+random.IntN(250))}, NodeName: &node}}}
 	r := &api.Request{Verb: api.Create, Namespace: "default", Name: service.Name, Timeout: 5 * time.Second}
@@ -112,7 +111,7 @@ func rulesOverTime(t *testing.T, seed uint64, share bool) (samples [][]string, e
 	runFor(t, c, time.Minute)
 	for i := range workers { // Each restart of these containers shows which Services their kubelet knows.
 		node := fmt.Sprint("worker-", i+1)
-		mustCreate(t, c, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: node, Namespace: "default"}, Spec: corev1.PodSpec{NodeName: node,
+		mustCreate(t, c, &corev1.Pod{Name: node, Namespace: "default", Spec: corev1.PodSpec{NodeName: node,
 			Containers: []corev1.Container{{Name: "app", Image: "busybox", Command: []string{"sleep", "5"}}}}})
 	}
 
@@ -229,7 +228,7 @@ func zoneLossEvents(t *testing.T, workers int) uint64 {
 		app := fmt.Sprint("app-", i)
 		objects := []api.Object{newDeployment(app, 3)}
 		for j := range 4 {
-			objects = append(objects, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(app, "-", j), Namespace: "default"},
+			objects = append(objects, &corev1.Service{Name: fmt.Sprint(app, "-", j), Namespace: "default",
 				Spec: corev1.ServiceSpec{Selector: map[string]string{"app": app}, Ports: []corev1.ServicePort{{Port: 80}}}})
 		}
 		mustCreate(t, c, objects...)

@@ -32,12 +32,12 @@ func sampleWorkloads(n int32) []api.Object {
 		d := newDeployment(name, n)
 		return d.Spec.Selector, d.Spec.Template
 	}
-	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: "sts", Namespace: "default"},
+	set := &appsv1.StatefulSet{Name: "sts", Namespace: "default",
 		Spec: appsv1.StatefulSetSpec{Replicas: &n, ServiceName: "sts"}}
 	set.Spec.Selector, set.Spec.Template = template("sts")
-	daemon := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Name: "ds", Namespace: "default"}}
+	daemon := &appsv1.DaemonSet{Name: "ds", Namespace: "default"}
 	daemon.Spec.Selector, daemon.Spec.Template = template("ds")
-	bare := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "bare", Namespace: "default"},
+	bare := &corev1.Pod{Name: "bare", Namespace: "default",
 		Spec: newDeployment("bare", 1).Spec.Template.Spec}
 	return []api.Object{newDeployment("web", n), set, daemon, bare}
 }

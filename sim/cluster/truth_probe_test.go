@@ -7,7 +7,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -78,7 +77,7 @@ func (r *testRig) startProbes() {
 func (r *testRig) stopProbes() { r.proberProcess.Signal(hardware.SIGKILL) }
 
 func newTestConfigMap(name string) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}}
+	return &corev1.ConfigMap{Name: name, Namespace: "default"}
 }
 
 func (r *testRig) newProbe(name, addr string) *apiProber {

@@ -66,7 +66,7 @@ func (tm *timelineMeasurements) checkExpectedBounds() bool {
 	text, err := os.ReadFile("testdata/truth.tsv")
 	require.NoError(tm.t, err)
 	known := map[string]bool{}
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		cells := strings.Split(line, "\t")
 		if cells[0] != tm.timelineName {
 			continue

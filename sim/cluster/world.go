@@ -183,7 +183,7 @@ func (t *groundTruth) refreshAll() {
 			t.refreshProcess(h, p)
 		}
 		if h.HasRole(spec.RoleEtcd) && !slices.ContainsFunc(t.etcdMembers, func(m observedEtcdMember) bool { return m.machine == h.machine }) {
-			t.updateMember(-1, &observedEtcdMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name}, machine: h.machine})
+			t.updateMember(-1, &observedEtcdMember{Name: h.Name, Machine: h.Name, machine: h.machine})
 		}
 		if !h.HasRole(spec.RoleControlPlane) {
 			continue
@@ -211,9 +211,9 @@ func (t *groundTruth) refreshAll() {
 func (t *groundTruth) refreshProcess(h *host, p *hardware.Process) {
 	switch v := p.ObservableState().(type) {
 	case etcdMemberView:
-		t.updateMember(t.memberIndexOfProcess(h, p, v.MemberID()), &observedEtcdMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name,
+		t.updateMember(t.memberIndexOfProcess(h, p, v.MemberID()), &observedEtcdMember{Name: h.Name, Machine: h.Name,
 			Up: true, Role: v.Role(), Term: v.Term(), Commit: v.Commit(), Applied: v.Applied(),
-			ElectionTimeout: v.ElectionTimeout(), ElectionDeadline: v.ElectionDeadline(), Size: v.Store().Size(), Quota: v.Quota(), Alarm: v.Alarm()},
+			ElectionTimeout: v.ElectionTimeout(), ElectionDeadline: v.ElectionDeadline(), Size: v.Store().Size(), Quota: v.Quota(), Alarm: v.Alarm(),
 			machine: h.machine, process: p, store: v.Store(), publishedState: v, clusterID: v.ClusterID(), memberID: v.MemberID(),
 			membershipChanges: v.MembersChanged(), connectionChanges: v.PeerConnectionChanges(), diskFull: h.machine.Disk().Full()})
 	case apiServerView:
@@ -548,7 +548,7 @@ type leaderLockKey struct {
 // leaderLockKeyOf returns the location of a component's lock, given its flags. Leases are tried before Endpoints, because
 // every release that supports a Lease lock also writes it.
 func leaderLockKeyOf(component string, flags []spec.Flag) leaderLockKey {
-	key := leaderLockKey{Key: api.Key{Namespace: "kube-system", Name: component},
+	key := leaderLockKey{Namespace: "kube-system", Name: component,
 		lockResources: []*api.Resource{api.Leases, api.Endpoints}}
 	for _, f := range flags {
 		switch f.Name {

@@ -289,8 +289,7 @@ func (r *inflightRequest) retryAfter(err error) (wait time.Duration, again bool)
 	if err == nil || r.attempts >= maxRetries {
 		return 0, false
 	}
-	var status *apierrors.StatusError
-	if errors.As(err, &status) {
+	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		s := status.ErrStatus
 		if s.Details == nil || s.Details.RetryAfterSeconds <= 0 || s.Code != 429 && s.Code < 500 {
 			return 0, false

@@ -440,7 +440,7 @@ func (le *LeaderElector) stoppedLeading() {
 	since := le.lastRenewal
 	le.kernel.SetCause(le.missedRenewalCause(le.process.Machine().Name, since))
 	event := sim.Event{Level: sim.LevelSignificant, Since: since, Wait: le.config.RenewDeadline, Setting: "renewDeadline",
-		Related: "machine/" + le.process.Machine().Name, Details: sim.Details{How: "NotRenewed"}}
+		Related: "machine/" + le.process.Machine().Name, How: "NotRenewed"}
 	if other := le.Leader(); other != "" && !le.IsLeader() {
 		event.How, event.Name = "Overtaken", machineOfHolderIdentity(other)
 	}

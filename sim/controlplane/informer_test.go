@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 
 	"ksim/sim"
@@ -39,7 +38,7 @@ func (f *informerFixture) advanceTo(d time.Duration) {
 }
 
 func newPod(name, node string) *corev1.Pod {
-	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+	return &corev1.Pod{Namespace: "default", Name: name,
 		Spec: corev1.PodSpec{NodeName: node}}
 }
 
@@ -169,8 +168,8 @@ func BenchmarkLeaseUpdateThroughInformer(b *testing.B) {
 	inf := NewInformer[*coordinationv1.Lease](fakeapi.New(k).Client(k.Root()), InformerConfig{Resource: api.Leases})
 	leases := make([]*coordinationv1.Lease, 5000)
 	for i := range leases {
-		leases[i] = &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease",
-			Name: fmt.Sprintf("worker-%d", i), ResourceVersion: "7"}}
+		leases[i] = &coordinationv1.Lease{Namespace: "kube-node-lease",
+			Name: fmt.Sprintf("worker-%d", i), ResourceVersion: "7"}
 		inf.set(leases[i])
 	}
 	b.ReportAllocs()

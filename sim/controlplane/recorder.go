@@ -258,7 +258,7 @@ func (e *pendingEvent) objectNamespace() string {
 func (r *EventRecorder) buildEventObject(e *pendingEvent) corev1.Event {
 	gvk := &e.resource.GVK
 	return corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{Name: e.objectName(), Namespace: e.objectNamespace()},
+		Name: e.objectName(), Namespace: e.objectNamespace(),
 		InvolvedObject: corev1.ObjectReference{Kind: gvk.Kind, APIVersion: gvk.GroupVersion().String(),
 			Namespace: e.namespace, Name: e.name, UID: e.uid, ResourceVersion: e.involvedResourceVersion, FieldPath: e.container},
 		Reason: e.reason, Message: e.message, Type: e.eventType, Count: e.count,

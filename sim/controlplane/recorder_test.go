@@ -37,7 +37,7 @@ func TestDifferentEventKeysHaveDifferentHashes(t *testing.T) {
 }
 
 func TestEventNameTakesOneAllocation(t *testing.T) {
-	e := &pendingEvent{eventKey: eventKey{name: "web-1"}, seenEvent: seenEvent{firstSeenUnixNano: 0x188672bea15978e8}}
+	e := &pendingEvent{name: "web-1", firstSeenUnixNano: 0x188672bea15978e8}
 	require.Equal(t, "web-1.188672bea15978e8", e.objectName())
 	require.Equal(t, 1.0, testing.AllocsPerRun(100, func() { _ = e.objectName() }))
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
 
 	"ksim/sim/api"
@@ -32,7 +31,7 @@ func TestLabelAndSelectorIndexesAgreeWithAScan(t *testing.T) {
 				store.set(old)
 			default:
 				store.set(&corev1.Service{Spec: corev1.ServiceSpec{Selector: labels.Draw(t, "selector")},
-					ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name, Labels: labels.Draw(t, "labels")}})
+					Namespace: key.Namespace, Name: key.Name, Labels: labels.Draw(t, "labels")})
 			}
 			asked := labels.Draw(t, "asked")
 			want := slices.DeleteFunc(byNamespace.Get(key.Namespace), func(s *corev1.Service) bool { return !api.HasLabels(s.Labels, asked) })

@@ -228,8 +228,8 @@ const minGapBetweenUserActions = 5 * time.Second
 // TraceMutatingRequest emits a trace event for a mutating request and makes it the cause of what follows. request is a short
 // description, such as "delete pod/default/web".
 func (c *Call) TraceMutatingRequest(request string) {
-	e := sim.Event{Level: sim.LevelFault, Reason: "ClientRequest", Object: "client/" + c.ClientProgramName(), Message: request}
-	e.Name = c.ClientProgramName() + ": " + request
+	e := sim.Event{Level: sim.LevelFault, Reason: "ClientRequest", Object: "client/" + c.ClientProgramName(), Message: request,
+		Name: c.ClientProgramName() + ": " + request}
 	conn, kernel := c.connection, c.scope.Kernel()
 	if conn.userActionStartEvent != 0 && kernel.Now().Sub(conn.lastMutationTime) < minGapBetweenUserActions {
 		e.Since = conn.userActionStartEvent

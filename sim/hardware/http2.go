@@ -14,8 +14,8 @@ type streamEntry[T any] struct {
 func (s *inFlightStreams[T]) add(id uint32, of *T) { *s = append(*s, streamEntry[T]{id, of}) }
 
 func (s inFlightStreams[T]) find(id uint32) int {
-	for i := len(s) - 1; i >= 0; i-- {
-		if s[i].id == id {
+	for i, v := range slices.Backward(s) {
+		if v.id == id {
 			return i
 		}
 	}

@@ -95,7 +95,7 @@ func (p *Process) traceWrongPort(port int) sim.EventID {
 	file, command := p.suspectedInputChange("")
 	event := sim.Event{Level: sim.LevelDetail, Reason: reasonWrongPortDialed, Object: p.traceName(), Cause: p.startCause, Since: command,
 		Message: fmt.Sprintf("%s connects to port %d, on which its server has never listened", p.Name, port),
-		Details: sim.Details{Count: int64(port)}}
+		Count:   int64(port)}
 	if command != 0 {
 		event.Message += "; " + file + " was changed before its start"
 	} else if origin := trace.OriginOf(p.startCause); origin == 0 || trace.Event(origin).Reason != "Command" {

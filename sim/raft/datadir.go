@@ -86,7 +86,7 @@ func (s *Server) failStart(err error) {
 
 // exitWithPanic prints text as the Go runtime does and exits. summary is the reason that reports show.
 func (s *Server) exitWithPanic(text goPanic, summary string) {
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		s.log.add("panic", "", line)
 	}
 	if text == errMappedFileTruncated {

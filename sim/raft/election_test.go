@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -171,12 +172,12 @@ func TestElectionIsAttributedToLeaderFault(t *testing.T) {
 	g.run(5 * time.Second)
 	events := g.kernel.Trace().Events()
 	var chain []string
-	for i := len(events) - 1; i >= 0; i-- {
-		if events[i].Reason != "BecameLeader" {
+	for _, event := range slices.Backward(events) {
+		if event.Reason != "BecameLeader" {
 			continue
 		}
-		require.NotEqual(t, old.Name, events[i].Machine)
-		for id := events[i].Seq; id != 0; id = g.kernel.Trace().Event(id).Cause {
+		require.NotEqual(t, old.Name, event.Machine)
+		for id := event.Seq; id != 0; id = g.kernel.Trace().Event(id).Cause {
 			chain = append(chain, g.kernel.Trace().Event(id).Reason)
 			if id == fault {
 				break

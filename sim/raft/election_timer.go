@@ -37,7 +37,7 @@ type raftFieldOffsets struct{ raft, randomizedTimeout, electionElapsed, term, st
 // findRaftFields looks up the field offsets. It panics, naming the field, if a library upgrade has removed or changed
 // one.
 func findRaftFields() (f raftFieldOffsets) {
-	node := reflect.TypeOf(etcdraft.RawNode{})
+	node := reflect.TypeFor[etcdraft.RawNode]()
 	holder := mustFindField(node, "raft", reflect.Pointer)
 	f.raft = holder.Offset
 	inner := holder.Type.Elem()

@@ -289,7 +289,7 @@ func checkURLs(list string) error {
 	if list == "" {
 		return nil
 	}
-	for _, text := range strings.Split(list, ",") {
+	for text := range strings.SplitSeq(list, ",") {
 		text = strings.TrimSpace(text)
 		u, err := url.Parse(text)
 		switch {

@@ -332,7 +332,7 @@ func FlagSet() (modeled *pflag.FlagSet, accepted []string) {
 
 func splitURLs(list string) []string {
 	var urls []string
-	for _, u := range strings.Split(list, ",") {
+	for u := range strings.SplitSeq(list, ",") {
 		u = strings.TrimSpace(u)
 		if u != "" {
 			urls = append(urls, u)

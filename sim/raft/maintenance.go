@@ -312,7 +312,7 @@ func (s *Server) memberRemove(r *MemberRemoveRequest, reply func(any, error)) {
 			}
 		}
 	}
-	s.changeMembershipAndReply(reply, pb.ConfChangeRemoveNode, confChangeContext{Member: Member{ID: r.ID}}, s.memberChangeResponse)
+	s.changeMembershipAndReply(reply, pb.ConfChangeRemoveNode, confChangeContext{ID: r.ID}, s.memberChangeResponse)
 }
 
 func (s *Server) memberUpdate(r *MemberUpdateRequest, reply func(any, error)) {

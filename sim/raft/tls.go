@@ -61,7 +61,7 @@ func (f *TLSFiles) Load(p *hardware.Process) error {
 
 // Credentials returns the configuration of a client that uses the loaded files.
 func (f *TLSFiles) Credentials() *Credentials {
-	c := &Credentials{TLS: true, TLSClient: hardware.TLSClient{RootCAs: f.CA.Loaded(), SkipVerify: f.autoTLS && !f.KeyPair.IsSet()}}
+	c := &Credentials{TLS: true, RootCAs: f.CA.Loaded(), SkipVerify: f.autoTLS && !f.KeyPair.IsSet()}
 	if f.KeyPair.IsSet() {
 		c.files = &f.KeyPair
 	}

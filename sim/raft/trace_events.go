@@ -25,7 +25,7 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 	case s.role == etcdraft.StateLeader && wasRole != etcdraft.StateLeader:
 		s.term = s.raftNode.BasicStatus().GetTerm()
 		id := s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "BecameLeader", Object: "etcdmember/" + name,
-			Message: fmt.Sprintf("%s was elected leader at term %d", name, s.term), Details: sim.Details{Count: int64(s.term)},
+			Message: fmt.Sprintf("%s was elected leader at term %d", name, s.term), Count: int64(s.term),
 			Cause: s.leaderLostEvent})
 		s.kernel.SetCause(id)
 		s.emitQuorumRegained()
@@ -133,7 +133,7 @@ func (s *Server) emitAlarmEvent(a AlarmMember, reason, what string) {
 		}
 	}
 	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: reason, Object: "etcdmember/" + name,
-		Message: fmt.Sprintf("the alarm %s of %s %s", a.Alarm, name, what), Details: sim.Details{Name: a.Alarm.String()}})
+		Message: fmt.Sprintf("the alarm %s of %s %s", a.Alarm, name, what), Name: a.Alarm.String()})
 }
 
 // traceNameOfMember returns a member's name for trace events. A member that has never started has no name yet. It gets its machine's name,

@@ -30,8 +30,7 @@ type ScriptIssue struct {
 func CheckScript(text string, s *spec.ClusterSpec, before ...string) []ScriptIssue {
 	file, err := parseScript(text, nil)
 	if err != nil {
-		var parseErr syntax.ParseError
-		if errors.As(err, &parseErr) {
+		if parseErr, ok := errors.AsType[syntax.ParseError](err); ok {
 			return []ScriptIssue{{int(parseErr.Pos.Offset()), parseErr.Text}}
 		}
 		return []ScriptIssue{{0, err.Error()}}

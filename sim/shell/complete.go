@@ -188,8 +188,7 @@ var closingTokenPattern = regexp.MustCompile("(?:closing quote|here-document|mus
 // expectedClosingToken returns the token that a parse error says is needed to complete the command, or "" if it is
 // unknown.
 func expectedClosingToken(err error) string {
-	var parseErr syntax.ParseError
-	if errors.As(err, &parseErr) {
+	if parseErr, ok := errors.AsType[syntax.ParseError](err); ok {
 		if found := closingTokenPattern.FindStringSubmatch(parseErr.Text); found != nil {
 			return found[1]
 		}

@@ -58,7 +58,7 @@ func quoteWaitConditions(text string) string {
 
 // startsWithCommand reports whether line starts with a known command, ignoring leading variable assignments.
 func startsWithCommand(line string) bool {
-	for _, word := range strings.Fields(line) {
+	for word := range strings.FieldsSeq(line) {
 		if name, _, assigns := strings.Cut(word, "="); assigns && syntax.ValidName(name) {
 			continue
 		}

@@ -427,7 +427,7 @@ func createDeployments(b *testing.B, c *cluster.Cluster, pods int) {
 			name, replicas := fmt.Sprintf("app-%d", i), int32(pods/10)
 			labels := map[string]string{"app": name}
 			surge := intstr.FromInt32(0)
-			d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
+			d := &appsv1.Deployment{Name: name, Namespace: "default",
 				Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 					Strategy: appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxSurge: &surge}},
 					Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels},

@@ -106,7 +106,7 @@ func TestSoak(t *testing.T) {
 	clients.Wait()
 	c.Run("sleep 300")
 	stored := map[string]bool{}
-	for _, name := range strings.Fields(c.Run("kubectl get configmaps -o name")) {
+	for name := range strings.FieldsSeq(c.Run("kubectl get configmaps -o name")) {
 		stored[strings.TrimPrefix(name, "configmap/")] = true
 	}
 	require.NotEmpty(t, acknowledged)

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -43,7 +42,7 @@ func TestKubeletRunsAControlPlane(t *testing.T) {
 	}
 
 	created := k.Now()
-	createObject(t, c, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "app", Namespace: "default"},
+	createObject(t, c, &corev1.Pod{Name: "app", Namespace: "default",
 		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "registry.local/app:1"}}}})
 	for !isPodReady(findAppPod(c)) {
 		_, err := k.Step()

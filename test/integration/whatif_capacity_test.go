@@ -22,7 +22,7 @@ func (b *dumpBuilder) add(format string, args ...any) { fmt.Fprintf(b, "---\n"+f
 
 // addNodes adds the named nodes to the dump, each with 4 CPUs.
 func (b *dumpBuilder) addNodes(names, resources, spec string) {
-	for _, name := range strings.Fields(names) {
+	for name := range strings.FieldsSeq(names) {
 		b.add(`{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s, labels: {kubernetes.io/hostname: %[1]s,
   topology.kubernetes.io/zone: %.1[1]s}}, spec: {%[3]s},
   status: {allocatable: {cpu: "4", memory: 8Gi, pods: "20", %[2]s},
@@ -305,7 +305,7 @@ func (b *dumpBuilder) capacityAfterLosing(t *testing.T, target string) *whatif.C
 
 // labelNodes gives the named nodes a label, such as "rack: r1".
 func (b *dumpBuilder) labelNodes(names, label string) {
-	for _, name := range strings.Fields(names) {
+	for name := range strings.FieldsSeq(names) {
 		b.replaceFirst("hostname: "+name+",", "hostname: "+name+", "+label+",")
 	}
 }

@@ -58,7 +58,7 @@ func componentOf(name string) string {
 // expandNameList expands a list such as "worker-1, worker-2 and cp-1..3" into individual names.
 func expandNameList(list string) []string {
 	var names []string
-	for _, part := range strings.Split(strings.ReplaceAll(list, " and ", ", "), ", ") {
+	for part := range strings.SplitSeq(strings.ReplaceAll(list, " and ", ", "), ", ") {
 		if strings.HasSuffix(part, " more") { // skip "N more", which names no machine
 			continue
 		}

@@ -76,7 +76,7 @@ func runScenariosIn(t *testing.T, folder string, oneOf uint32) {
 func parseScenarioParams(t *testing.T, text string) []scenario.Param {
 	t.Helper()
 	var set []scenario.Param
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		name, value, ok := strings.Cut(word, "=")
 		require.True(t, ok, "%q is no name=value", word)
 		set = append(set, scenario.Param{Name: name, Value: value})

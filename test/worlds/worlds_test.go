@@ -124,7 +124,7 @@ func (r *randomScenario) minimizeFailure(o scenarioOutcome) scenarioOutcome {
 				try(smaller)
 			}
 		}
-		for i := len(r.manifests) - 1; i >= 0; i-- {
+		for i := range slices.Backward(r.manifests) {
 			smaller := *r
 			smaller.manifests = slices.Delete(slices.Clone(r.manifests), i, i+1)
 			try(smaller)

@@ -72,8 +72,8 @@ func build(output, version, licensesPath string, programPaths []string) error {
 			return err
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{
-			Add:        image,
-			Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: architecture}},
+			Add:      image,
+			Platform: &v1.Platform{OS: "linux", Architecture: architecture},
 		})
 	}
 	return writeArchive(output, version, index)

@@ -92,7 +92,7 @@ func loadKinds(client *conformance.Client, file string) ([]*kind, error) {
 		return nil, err
 	}
 	var kinds []*kind
-	for _, document := range strings.Split(string(text), "\n---\n") {
+	for document := range strings.SplitSeq(string(text), "\n---\n") {
 		k := &kind{}
 		if err := yaml.Unmarshal([]byte(document), &k.validObject); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)

@@ -162,7 +162,7 @@ func flagName(arg string) string {
 // command returns the command in a program's manifest with a change applied. recordingHeader describes the syntax of a change.
 func (r *recorder) command(program, change string) *exec.Cmd {
 	args := slices.Clone(r.manifestArgs[program])
-	for _, word := range strings.Fields(change) {
+	for word := range strings.FieldsSeq(change) {
 		args = slices.DeleteFunc(args, func(arg string) bool { return flagName(arg) == flagName(word) })
 		if !strings.HasPrefix(word, "!") {
 			args = append(args, word)

@@ -102,8 +102,7 @@ func createFile(path string, text []byte, mode fs.FileMode) error {
 
 // ErrorTextWithoutPath returns the text of a file error without the path, for use in messages that already name the file.
 func ErrorTextWithoutPath(err error) string {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		return path.Err.Error()
 	}
 	return fmt.Sprint(err)

@@ -41,7 +41,7 @@ func buildEtcdSnapshot(pairs ...string) []byte {
 func encodeProtobuf(t *testing.T, apiVersion, kind string, obj interface{ Marshal() ([]byte, error) }) string {
 	raw, err := obj.Marshal()
 	require.NoError(t, err)
-	value, err := (&runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: apiVersion, Kind: kind}, Raw: raw}).Marshal()
+	value, err := (&runtime.Unknown{APIVersion: apiVersion, Kind: kind, Raw: raw}).Marshal()
 	require.NoError(t, err)
 	return "k8s\x00" + string(value)
 }

@@ -50,7 +50,7 @@ func ParseAction(text string) (Action, error) {
 	if !ok || command == "" || at != at.Truncate(time.Millisecond) || at > scenario.MaxDuration {
 		return Action{}, fmt.Errorf("%q: expected a time and a command, such as 1:05 fault crash worker-1", text)
 	}
-	return Action{At: at, Blocking: blocking, RecordedCommand: runner.RecordedCommand{Run: command}}, nil
+	return Action{At: at, Blocking: blocking, Run: command}, nil
 }
 
 // TypeCommand starts a command on the administrator's machine. The command runs as time advances; if another command is still
@@ -99,7 +99,7 @@ func (s *Session) RunBlockingCommand(line runner.RecordedCommand, stop func() bo
 
 // typeCommand starts a command in this run at the next millisecond at which no event occurs.
 func (r *InteractiveRun) typeCommand(command string) {
-	r.performAction(Action{At: r.advanceToIdle(), RecordedCommand: runner.RecordedCommand{Run: command}}, nil)
+	r.performAction(Action{At: r.advanceToIdle(), Run: command}, nil)
 }
 
 // advanceToIdle advances to the next millisecond at which no event occurs, so that a command typed then can be replayed

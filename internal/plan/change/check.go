@@ -287,7 +287,7 @@ func (c *checker) regressionsHiddenByEvictionQueue(found []regression) ([]regres
 		queue := was.caseResult.EvictionOrder
 		isTouched := c.manifests.changedObject(key.workload) != nil || slices.ContainsFunc(is.Needs, c.manifests.changesWorkloadOrPDB)
 		if isTouched && (queue.Incomplete || queue.Spread > maxHarmlessQueueSeconds) {
-			suspects = append(suspects, regression{exposureKey: key, rule: LongerOutage, exposure: exposure{outages: []outage{is}}})
+			suspects = append(suspects, regression{exposureKey: key, rule: LongerOutage, outages: []outage{is}})
 		}
 	}
 	before, after, err := c.exposuresWhenEvictedAtOnce(suspects)

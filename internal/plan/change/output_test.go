@@ -21,9 +21,9 @@ func fullResult() *Result {
 		ExaminedWorkloadCount: 2,
 		Cases:                 5,
 		Findings: []Finding{{Rule: BlockedDrain, Workload: "deployment/shop/web", Message: "It blocks {0}.", Command: "ksim run -",
-			Location: Location{File: "my apps/web.yaml", Line: 12}}},
+			File: "my apps/web.yaml", Line: 12}},
 		NotExamined: []NotExamined{
-			{Name: "deployment/shop/new", Why: "no room", FailsCheck: true, Location: Location{File: StandardInput, Line: 3}},
+			{Name: "deployment/shop/new", Why: "no room", FailsCheck: true, File: StandardInput, Line: 3},
 			{Name: "deployment/shop/old", Why: "no room", ExemptionReason: "the change does not touch it"},
 		},
 		UnmetRequirements: []UnmetRequirement{{Condition: "false", Message: "It is not met."}},

@@ -195,7 +195,7 @@ func regressions(before, after exposures) []regression {
 			return !slices.ContainsFunc(was.blockedEvictions, func(old blockedEviction) bool { return old.isByPDB() || !b.isByPDB() })
 		}
 		if blocks := filter(is.blockedEvictions, isNew); len(blocks) > 0 {
-			all = append(all, regression{exposureKey: key, rule: BlockedDrain, exposure: exposure{blockedEvictions: blocks}})
+			all = append(all, regression{exposureKey: key, rule: BlockedDrain, blockedEvictions: blocks})
 		}
 		r := regression{exposureKey: key, before: was.worstOutage()}
 		switch {

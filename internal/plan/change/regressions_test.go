@@ -83,7 +83,7 @@ func TestCasesOfOneKindAreComparedByTheirWorstResult(t *testing.T) {
 		{"a blocked drain", nil, cases{blockedDrain("node/1"), blockedDrain("node/2")},
 			"This change makes shop/web block the drain of node 1 or 2 (PodDisruptionBudget shop/web: why)"},
 	} {
-		c := &checker{report: &whatif.Report{}, Options: Options{ObserveFor: 10 * time.Minute}, original: &clusterVariant{}}
+		c := &checker{report: &whatif.Report{}, ObserveFor: 10 * time.Minute, original: &clusterVariant{}}
 		got := ""
 		for _, r := range regressions(exposuresOf(test.before), exposuresOf(test.after)) {
 			got += c.describe(r)

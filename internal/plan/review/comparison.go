@@ -129,7 +129,7 @@ func comparisonGrid(c *matrix.Comparison) *grid {
 	}
 	var rows []gridRow
 	for _, failure := range c.Rows {
-		row := gridRow{heading: heading{Name: failure.Failure}}
+		row := gridRow{Name: failure.Failure}
 		for i, result := range failure.Cells {
 			shown := summarizeCell(&result)
 			if runs := replaysOfCell(&result); runs != nil {

@@ -88,7 +88,7 @@ type exampleChange string
 func (c exampleChange) HTML(w io.Writer) error {
 	name := string(c)
 	found := change.Finding{Workload: "statefulset/" + name + "/single-1", Message: "The finding on " + name, Command: name,
-		Location: change.Location{File: name + ".yaml", Line: 12}}
+		File: name + ".yaml", Line: 12}
 	return exampleWhatif(name, 2).ChangeHTML(w, &change.Result{IsChange: true, Notes: []string{name}, Findings: []change.Finding{found}})
 }
 

@@ -82,7 +82,7 @@ func columnsOfCases(cases []*whatif.DisruptionResult) []*caseColumn {
 			continue
 		}
 		for _, c := range ofKind {
-			columns = append(columns, &caseColumn{heading: heading{Name: describeCase(c)}, cases: []*whatif.DisruptionResult{c}})
+			columns = append(columns, &caseColumn{Name: describeCase(c), cases: []*whatif.DisruptionResult{c}})
 		}
 	}
 	return columns

@@ -51,8 +51,8 @@ func newCapacityResult(t *Tracker, d *dump.Dump, e Disruption) *capacityResult {
 	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets) {
 		s.pdbsBlockedBeforeLoss[budget.UID] = budget.Status.DisruptionsAllowed == 0
 	}
-	return &capacityResult{nodeLossRun: s, Capacity: Capacity{ExtendedResources: []ResourceUsage{}, NoRoomReasons: []NoRoomReason{}, Obstacles: []SchedulingObstacle{},
-		Budgets: []BlockingPDB{}}}
+	return &capacityResult{nodeLossRun: s, ExtendedResources: []ResourceUsage{}, NoRoomReasons: []NoRoomReason{}, Obstacles: []SchedulingObstacle{},
+		Budgets: []BlockingPDB{}}
 }
 
 // merge adds the findings of another run of the same loss, in which the pods were placed differently. Only one of the two placements can

@@ -163,7 +163,7 @@ func groupIntoWorkloads(parts []*controllerWithPods, d *dump.Dump) []*workloadCa
 		}
 		c := byService[service]
 		if c == nil {
-			c = &workloadCandidate{Workload: Workload{Name: part.name, Needs: []Dependency{}}, owningCustomResource: operator}
+			c = &workloadCandidate{Name: part.name, Needs: []Dependency{}, owningCustomResource: operator}
 			byService[service] = c
 			all = append(all, c)
 		}

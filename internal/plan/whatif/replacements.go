@@ -6,7 +6,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"ksim/sim/api"
@@ -82,13 +81,12 @@ func (v *inventory) findFullQuotas(b *Baseline, admitted []api.Request) error {
 // replacementFor returns the pod that the controller would create in place of old, as far as it matters for admission.
 func (c *controllerWithPods) replacementFor(old *corev1.Pod) *corev1.Pod {
 	template := c.template.DeepCopy()
-	pod := &corev1.Pod{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{
+	pod := &corev1.Pod{Spec: template.Spec,
 		GenerateName:    c.object.GetName() + "-",
 		Namespace:       old.Namespace,
 		Labels:          labels.Merge(old.Labels, template.Labels),
 		Annotations:     template.Annotations,
-		OwnerReferences: slices.Clone(old.OwnerReferences),
-	}}
+		OwnerReferences: slices.Clone(old.OwnerReferences)}
 	if set, isStatefulSet := c.object.(*appsv1.StatefulSet); isStatefulSet {
 		for _, claim := range set.Spec.VolumeClaimTemplates {
 			source := corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name + "-" + old.Name}}

@@ -132,7 +132,7 @@ func ParseMarkdown(text string) []MarkdownBlock {
 	plain := strings.NewReplacer("**", "", "__", "", "`", "")
 	add := func(kind, mark, text string) { blocks = append(blocks, MarkdownBlock{kind, mark, plain.Replace(text)}) }
 	open, code := false, false // open is set while the next line may continue the current paragraph or list item
-	for _, line := range strings.Split(strings.TrimSpace(text), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
 		trimmed := strings.TrimSpace(line)
 		item := listItemPattern.FindStringSubmatch(trimmed)
 		switch {

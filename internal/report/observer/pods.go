@@ -25,7 +25,7 @@ type pod struct {
 func (s *clusterState) pod(uid types.UID, namespace, name string) *pod {
 	p := s.podsByUID[uid]
 	if p == nil {
-		p = &pod{Pod: film.Pod{Namespace: sanitized(namespace), Name: sanitized(name), Workload: sanitized(name), WorkloadKind: "pod"}}
+		p = &pod{Namespace: sanitized(namespace), Name: sanitized(name), Workload: sanitized(name), WorkloadKind: "pod"}
 		p.IsSystemPod = namespace == metav1.NamespaceSystem // A guess from the namespace, until the pod's API object reveals its owner.
 		s.podsByUID[uid] = p
 		s.pods = append(s.pods, p)

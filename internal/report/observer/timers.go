@@ -104,8 +104,8 @@ func (o *Observer) timerOf(p *hardware.Process, setting, subject string) *timer 
 		if !shown || !o.isRecorded(p.Machine(), p) {
 			return nil
 		}
-		t = &timer{Timer: film.Timer{Owner: owner.endpoint, Setting: settingOf(p.Name, setting), Subject: sanitized(subject),
-			Label: label, Lens: lens}}
+		t = &timer{Owner: owner.endpoint, Setting: settingOf(p.Name, setting), Subject: sanitized(subject),
+			Label: label, Lens: lens}
 		o.timersByKey[key] = t
 		o.timers = append(o.timers, t)
 	}

@@ -89,7 +89,7 @@ func checkBoxes(t *testing.T, c *canvas) {
 func checkTexts(t *testing.T, c *canvas, texts []placedText, labels [][]shape) {
 	for _, shapes := range labels {
 		if assert.NotEmpty(t, shapes, "width %v: each label has room", c.width) {
-			texts = append(texts, placedText{shape: shape{box: shapes[0].box, text: shapes[1].text}})
+			texts = append(texts, placedText{box: shapes[0].box, text: shapes[1].text})
 		}
 	}
 	for i, a := range texts {

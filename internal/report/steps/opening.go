@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"ksim/internal/report/film"
 )
@@ -142,9 +143,9 @@ func (n *narrator) explainStoredHeartbeat(end float64) {
 		}
 	}
 	writes := n.writes[nodeLeaseTraceName(n.mostRelevantNode())]
-	for i := len(writes) - 1; i >= 0; i-- {
-		path := &writePath{request: n.requestFor(writes[i]),
-			etcdRequest: lastOf(n.filterMessages(n.messagesByWrite[writes[i].Seq], ofKind(film.EtcdRequest)))}
+	for _, write := range slices.Backward(writes) {
+		path := &writePath{request: n.requestFor(write),
+			etcdRequest: lastOf(n.filterMessages(n.messagesByWrite[write.Seq], ofKind(film.EtcdRequest)))}
 		path.response = n.responseTo(path.request)
 		if len(path.response) == 0 || n.sentAt(path.response) > end {
 			continue

@@ -156,7 +156,7 @@ func TestStepIsListedAfterItsTrigger(t *testing.T) {
 					Message: "cp-1 became leader"},
 				{Seq: 2, T: sim.Time(at), Cause: 1, Level: sim.LevelFault, Reason: "Step", Object: "step/scale"},
 				{Seq: 3, T: sim.Time(at), Cause: 2, Level: sim.LevelSignificant, Reason: "ScalingReplicaSet", Object: "deployment/default/web",
-					Related: "replicaset/default/web-7c9d", Details: sim.Details{Total: 1, Count: 3}}}}
+					Related: "replicaset/default/web-7c9d", Total: 1, Count: 3}}}
 		var got []string
 		for _, s := range BuildTimeline(run) {
 			if s.Act {
@@ -219,7 +219,7 @@ func TestUpgradeIsSummarizedInOneSentence(t *testing.T) {
 	}
 	replaces := func(s int, part string) {
 		add(s, sim.Event{Reason: "Upgrading", Object: "pod/kube-system/" + part + "-cp-1",
-			Details: sim.Details{Name: part}})
+			Name: part})
 	}
 	replaces(60, "etcd")
 	add(67, sim.Event{Reason: "MemberStopped", Object: "etcdmember/cp-1"})

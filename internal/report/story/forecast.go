@@ -93,7 +93,7 @@ func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate str
 	})
 	if i < 0 {
 		i = len(o.sharedEntries)
-		o.sharedEntries = append(o.sharedEntries, &sharedForecastEntry{verbPhrase: predicate, ForecastEntry: ForecastEntry{T: t, Object: object, Severity: rank}})
+		o.sharedEntries = append(o.sharedEntries, &sharedForecastEntry{verbPhrase: predicate, T: t, Object: object, Severity: rank})
 	}
 	f := o.sharedEntries[i]
 	if !slices.Contains(f.names, name) {

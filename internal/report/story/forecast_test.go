@@ -77,7 +77,7 @@ func TestForecastUsesEvictionWriteTime(t *testing.T) {
 // ksim never raises CORRUPT itself, but a real etcd client can.
 func TestForecastSaysOutOfSpaceOnlyForThatAlarm(t *testing.T) {
 	next := func(alarm string) string {
-		e := &sim.Event{Reason: "AlarmRaised", Object: "etcdmember/cp-1", Details: sim.Details{Name: alarm}}
+		e := &sim.Event{Reason: "AlarmRaised", Object: "etcdmember/cp-1", Name: alarm}
 		wording, _ := wordingForEvent(e)
 		return expandWordingPlaceholders(wording.Next, e)
 	}

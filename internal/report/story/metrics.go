@@ -139,7 +139,7 @@ func measureRun(run *RunRecord) []RunMetric {
 }
 
 func newCountMetric(name string, n int) RunMetric {
-	return RunMetric{Name: name, Unit: unitCount, MetricValue: MetricValue{Value: float64(n)}}
+	return RunMetric{Name: name, Unit: unitCount, Value: float64(n)}
 }
 
 // trafficMetrics returns, for each probe, its total downtime and its number of failed requests.
@@ -190,7 +190,7 @@ func latencyMetrics(run *RunRecord) []RunMetric {
 			// Around an outage, p99 depends on whether the slowest requests just succeeded or just failed.
 			informative := p.name == "p50" || p.name == "p99" && probe.Failed == 0
 			all = append(all, RunMetric{Name: probe.Name + ": " + p.name, Unit: unitLatency,
-				MetricValue: MetricValue{Value: p.latency.Seconds()}, redundant: !informative, whyMisleading: whyMisleading})
+				Value: p.latency.Seconds(), redundant: !informative, whyMisleading: whyMisleading})
 		}
 	}
 	return all
@@ -402,7 +402,7 @@ func stepMetrics(run *RunRecord) []RunMetric {
 			outcomeIfAbsent: outcomeNotStarted})
 		if result == outcomeStepSucceeded {
 			all = append(all, RunMetric{Name: name + " took", Unit: unitDuration, comparisonKey: key + " took",
-				MetricValue: MetricValue{Value: (step.EndedAt - step.T).Seconds()}})
+				Value: (step.EndedAt - step.T).Seconds()})
 		}
 	}
 	return all

@@ -87,7 +87,7 @@ func nodeFailureRun() *RunRecord {
 	heartbeat := add(59300*time.Millisecond, sim.Event{Level: sim.LevelRoutine, Reason: "Updated", Machine: "worker-1",
 		Component: "kubelet", Object: "lease/kube-node-lease/worker-1"})
 	typed := add(time.Minute, sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/crash", Machine: "admin",
-		Details: sim.Details{Name: "fault crash worker-1"}})
+		Name: "fault crash worker-1"})
 	run.Steps[0].Event = typed
 	crash := add(time.Minute, sim.Event{Level: sim.LevelFault, Reason: "MachineCrashed", Object: "machine/worker-1",
 		Machine: "worker-1", Message: "worker-1 lost power", Cause: typed})
@@ -95,14 +95,14 @@ func nodeFailureRun() *RunRecord {
 		Message: "Node worker-1 status is now: NodeNotReady", Cause: crash, Since: heartbeat,
 		Wait: 50 * time.Second, Setting: "node-monitor-grace-period"}))
 	add(110*time.Second, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "PodsMarkedNotReady", Object: "node/worker-1",
-		Details: sim.Details{Count: 3}, Cause: unknown}))
+		Count: 3, Cause: unknown}))
 	taint := add(110100*time.Millisecond, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "TaintAdded", Object: "node/worker-1",
-		Details: sim.Details{Name: "node.kubernetes.io/unreachable:NoExecute"}, Cause: unknown}))
+		Name: "node.kubernetes.io/unreachable:NoExecute", Cause: unknown}))
 	for _, pod := range []string{"web-7c9d-x2k9p", "lonely"} {
 		evicted := add(410100*time.Millisecond, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "TaintManagerEviction",
 			Object: "pod/default/" + pod, Message: "Marking for deletion Pod default/" + pod, Cause: taint, Since: taint,
 			Wait: 300 * time.Second, Setting: "tolerationSeconds",
-			Details: sim.Details{Name: "node.kubernetes.io/unreachable"}}))
+			Name: "node.kubernetes.io/unreachable"}))
 		if pod != "lonely" {
 			add(410120*time.Millisecond, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "SuccessfulCreate", Cause: evicted,
 				Object: "replicaset/default/web-7c9d", Related: "pod/default/web-7c9d-q8s4n",
@@ -113,14 +113,14 @@ func nodeFailureRun() *RunRecord {
 		Machine: "cp-3", Component: "kube-scheduler", Related: "node/worker-3",
 		Message: "Successfully assigned default/web-7c9d-q8s4n to worker-3"})
 	typed = add(480*time.Second, sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/start", Machine: "admin",
-		Details: sim.Details{Name: "fault start worker-1"}})
+		Name: "fault start worker-1"})
 	run.Steps[1].Event = typed
 	start := add(480*time.Second, sim.Event{Level: sim.LevelFault, Reason: "MachineStarted", Object: "machine/worker-1",
 		Machine: "worker-1", Message: "worker-1 is powered on", Cause: typed})
 	ready := add(511*time.Second, sim.Event{Level: sim.LevelSignificant, Reason: "NodeReady", Object: "node/worker-1", Cause: start,
 		Machine: "worker-1", Component: "kubelet", Message: "kubelet is posting ready status"})
 	add(513*time.Second, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "TaintRemoved", Object: "node/worker-1", Cause: ready,
-		Details: sim.Details{How: "NodeReady", Name: "node.kubernetes.io/unreachable:NoExecute"}}))
+		How: "NodeReady", Name: "node.kubernetes.io/unreachable:NoExecute"}))
 	for _, pod := range []string{"web-7c9d-x2k9p", "lonely"} {
 		add(512*time.Second, sim.Event{Level: sim.LevelSignificant, Reason: "PodGone", Object: "pod/default/" + pod, Cause: start,
 			Machine: "worker-1", Component: "kubelet", Related: "node/worker-1"})
@@ -138,7 +138,7 @@ func TestNodeFailureReportMatchesGolden(t *testing.T) {
 		WriteText(&out, nodeFailureRun(), style)
 		golden.Assert(t, "testdata/"+name, out.String())
 		if !style.Color {
-			for _, line := range bytes.Split(out.Bytes(), []byte("\n")) {
+			for line := range bytes.SplitSeq(out.Bytes(), []byte("\n")) {
 				if !bytes.Contains(line, []byte("ksim why")) { // commands are never wrapped, so that they can be copied
 					assert.LessOrEqual(t, len([]rune(string(line))), style.Width, "%s: %s", name, line)
 				}

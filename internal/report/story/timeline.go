@@ -182,7 +182,7 @@ func (r *runIndex) syntheticEvents() []*sim.Event {
 		all = append(all, r.readinessEvents(p)...)
 		if how := r.podRemovalPhraseKey(p); how != "" {
 			all = append(all, &sim.Event{T: p.RemovedAt, Reason: "PodRemoved", Object: p.Name, Related: "node/" + p.Node,
-				Details: sim.Details{How: how, Name: describeFinalizers(p.longBlockingFinalizers())}})
+				How: how, Name: describeFinalizers(p.longBlockingFinalizers())})
 		}
 	}
 	// A power loss counts as undetected only if the node is still Ready this much later. A heuristic: longer than any usual

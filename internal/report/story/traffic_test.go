@@ -22,7 +22,7 @@ type testProbe struct {
 }
 
 func newTestProbe(name string, interval, end time.Duration) *testProbe {
-	p := &testProbe{TrafficResult: runner.TrafficResult{Name: name, RequestInterval: interval, LateThreshold: time.Second}, end: end}
+	p := &testProbe{Name: name, RequestInterval: interval, LateThreshold: time.Second, end: end}
 	for at := time.Duration(0); at < end; at += interval {
 		p.Requests = append(p.Requests, runner.Request{SentAt: at, EndedAt: at + time.Millisecond})
 	}

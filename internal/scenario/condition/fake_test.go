@@ -55,8 +55,8 @@ func (w *fakeWorld) APIReady() []truth.APIServerReadiness {
 
 func newTestPod(name, node, owner string) *corev1.Pod {
 	p := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default", Labels: map[string]string{"app": "web"}},
-		Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "c", Image: "nginx"}}},
+		Name: name, Namespace: "default", Labels: map[string]string{"app": "web"},
+		Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "c", Image: "nginx"}}},
 		Status: corev1.PodStatus{Phase: corev1.PodRunning,
 			Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
 	}
@@ -69,15 +69,15 @@ func newTestPod(name, node, owner string) *corev1.Pod {
 
 func newFakeWorld() *fakeWorld {
 	yes, three := true, int32(3)
-	set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-1", Namespace: "default",
-		OwnerReferences: []metav1.OwnerReference{{Kind: "Deployment", Name: "web", Controller: &yes}}}}
-	web := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "default"},
+	set := &appsv1.ReplicaSet{Name: "web-1", Namespace: "default",
+		OwnerReferences: []metav1.OwnerReference{{Kind: "Deployment", Name: "web", Controller: &yes}}}
+	web := &appsv1.Deployment{Name: "web", Namespace: "default",
 		Spec: appsv1.DeploymentSpec{Replicas: &three}}
 	leaving := newTestPod("web-1-b", "worker-2", "web-1")
 	leaving.DeletionTimestamp = &metav1.Time{Time: time.Date(2026, 1, 1, 0, 1, 0, 0, time.UTC)}
 	pending := newTestPod("lonely", "", "")
 	pending.Status = corev1.PodStatus{Phase: corev1.PodPending}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-1"}, Status: corev1.NodeStatus{
+	node := &corev1.Node{Name: "worker-1", Status: corev1.NodeStatus{
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}}}
 	return &fakeWorld{queryCounts: map[string]int{}, objects: map[string][]api.Object{
 		"pods":        {pending, newTestPod("web-1-a", "worker-1", "web-1"), leaving},

@@ -11,7 +11,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
@@ -36,7 +35,7 @@ func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
 	state.Nodes = maps.Clone(state.Nodes)
 	more.restoredState = &state
 	number := 0
-	for _, word := range strings.Split(words, ",") {
+	for word := range strings.SplitSeq(words, ",") {
 		original, zone, count, err := d.parseAddedNodeSpec(word, maxAddedNodes-len(more.nodes)+len(d.nodes))
 		if err != nil {
 			return nil, err
@@ -107,8 +106,8 @@ var uncopiedLabelAndTaintKeys = []string{api.LabelControlPlane, "node-role.kuber
 // CopyNode returns a new worker Node with the capacity, labels and taints of original. zone must be one of the
 // cluster's zones. A copy in another zone also gets a region, rack and the like from that zone.
 func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{},
-		CreationTimestamp: original.CreationTimestamp}, Status: *original.Status.DeepCopy()}
+	node := &corev1.Node{Name: name, Labels: map[string]string{},
+		CreationTimestamp: original.CreationTimestamp, Status: *original.Status.DeepCopy()}
 	node.Status.Addresses, node.Status.Images = nil, nil
 	neighbour := original
 	if zone != ZoneOf(original) {

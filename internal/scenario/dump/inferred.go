@@ -5,7 +5,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
 	"ksim/sim/api/podresources"
@@ -34,8 +33,8 @@ func (d *Dump) inferNodes(in *installation, notes *caveatSet) {
 		if node == nil {
 			notes.assume("nodes that are not in the files (%s) have 4 CPUs and 16Gi, or as much as their pods request. Whether "+
 				"replacements find room is a guess; add the output of kubectl get nodes -o yaml", name)
-			node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{
-				corev1.LabelHostname: name, corev1.LabelOSStable: "linux", corev1.LabelArchStable: "amd64"}}}
+			node = &corev1.Node{Name: name, Labels: map[string]string{
+				corev1.LabelHostname: name, corev1.LabelOSStable: "linux", corev1.LabelArchStable: "amd64"}}
 			node.Status.Allocatable = corev1.ResourceList{}
 			if in.staticPodOn(name, apiServer) != nil {
 				node.Labels[api.LabelControlPlane] = ""

@@ -25,7 +25,7 @@ func parseListPage(kind string, text []byte) listPage {
 	_ = json.Unmarshal(text, &list) // The caller has already decoded the List's header.
 	resourceVersion, _ := list.Metadata["resourceVersion"].(string)
 	token, _ := list.Metadata["continue"].(string)
-	return listPage{listID: listID{kind: kind, resourceVersion: resourceVersion}, hasNext: token != ""}
+	return listPage{kind: kind, resourceVersion: resourceVersion, hasNext: token != ""}
 }
 
 // readMetadataLine reads an indented line of a List in YAML that is not part of an item.

@@ -54,7 +54,7 @@ func (d *Dump) ensureNamespaces(notes *caveatSet) {
 		if name == "" || d.objectStore.find(api.Namespaces, "", name) != nil {
 			continue
 		}
-		d.addSynthesized(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name},
+		d.addSynthesized(&corev1.Namespace{Name: name,
 			Spec:   corev1.NamespaceSpec{Finalizers: []corev1.FinalizerName{corev1.FinalizerKubernetes}},
 			Status: corev1.NamespaceStatus{Phase: corev1.NamespaceActive}})
 		if labelsMatter {
@@ -89,8 +89,8 @@ func selectedNamespaceLabels(pod *corev1.Pod) []string {
 func (d *Dump) podsFromTemplates() []*corev1.Pod {
 	var pods []*corev1.Pod
 	addOwner := func(owner api.Object, template *corev1.PodTemplateSpec) {
-		pods = append(pods, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: owner.GetNamespace(),
-			Name: owner.GetName()}, Spec: template.Spec})
+		pods = append(pods, &corev1.Pod{Namespace: owner.GetNamespace(),
+			Name: owner.GetName(), Spec: template.Spec})
 	}
 	for _, obj := range d.objectStore.all {
 		switch o := obj.(type) {
@@ -141,7 +141,7 @@ func (d *Dump) ensureServiceAccount(pod *corev1.Pod, notes *caveatSet) {
 		return
 	}
 	if !d.mustNotSynthesize(pod, api.ServiceAccounts, key, notes) {
-		d.addSynthesized(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}})
+		d.addSynthesized(&corev1.ServiceAccount{Namespace: key.Namespace, Name: key.Name})
 	}
 }
 
@@ -154,7 +154,7 @@ func (d *Dump) ensurePriorityClass(pod *corev1.Pod, notes *caveatSet) {
 	if d.mustNotSynthesize(pod, api.PriorityClasses, api.Key{Name: name}, notes) {
 		return
 	}
-	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name},
+	class := &schedulingv1.PriorityClass{Name: name,
 		PreemptionPolicy: pod.Spec.PreemptionPolicy}
 	if pod.Spec.Priority != nil {
 		class.Value = *pod.Spec.Priority
@@ -171,7 +171,7 @@ func (d *Dump) ensureRuntimeClass(pod *corev1.Pod, notes *caveatSet) {
 	if name == "" || !d.release.Serves(api.RuntimeClasses) || d.objectStore.find(api.RuntimeClasses, "", name) != nil {
 		return
 	}
-	class := &nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Handler: "runc"}
+	class := &nodev1.RuntimeClass{Name: name, Handler: "runc"}
 	if len(pod.Spec.Overhead) > 0 {
 		class.Overhead = &nodev1.Overhead{PodFixed: pod.Spec.Overhead.DeepCopy()}
 	}
@@ -247,8 +247,8 @@ func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string, opti
 	d.noteAbsentSource(pod, api.ConfigMaps, name, optional)
 	is, _ := d.objectStore.find(api.ConfigMaps, pod.Namespace, name).(*corev1.ConfigMap)
 	if is == nil {
-		is = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
-			Annotations: map[string]string{synthesizedAnnotation: "true"}}, Data: map[string]string{}}
+		is = &corev1.ConfigMap{Namespace: pod.Namespace, Name: name,
+			Annotations: map[string]string{synthesizedAnnotation: "true"}, Data: map[string]string{}}
 		d.addSynthesized(is)
 	}
 	for _, key := range keys {
@@ -263,8 +263,8 @@ func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string, optiona
 	d.noteAbsentSource(pod, api.Secrets, name, optional)
 	is, _ := d.objectStore.find(api.Secrets, pod.Namespace, name).(*corev1.Secret)
 	if is == nil {
-		is = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
-			Annotations: map[string]string{synthesizedAnnotation: "true"}}, Type: corev1.SecretTypeOpaque, Data: map[string][]byte{}}
+		is = &corev1.Secret{Namespace: pod.Namespace, Name: name,
+			Annotations: map[string]string{synthesizedAnnotation: "true"}, Type: corev1.SecretTypeOpaque, Data: map[string][]byte{}}
 		d.addSynthesized(is)
 	}
 	for _, key := range keys {
@@ -325,9 +325,9 @@ func (d *Dump) ensurePVC(pod *corev1.Pod, name string, template *corev1.Persiste
 				spec.AccessModes[0] = corev1.ReadWriteMany
 			}
 		}
-		claim = &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
-			Annotations: map[string]string{api.BindCompletedAnnotation: "yes"}},
-			Spec: spec, Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound}}
+		claim = &corev1.PersistentVolumeClaim{Namespace: pod.Namespace, Name: name,
+			Annotations: map[string]string{api.BindCompletedAnnotation: "yes"},
+			Spec:        spec, Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound}}
 		d.addSynthesized(claim)
 	}
 	d.ensureStorageClass(claim.Spec.StorageClassName)
@@ -370,6 +370,6 @@ func (d *Dump) ensureStorageClass(name *string) {
 		return
 	}
 	mode := storagev1.VolumeBindingWaitForFirstConsumer
-	d.addSynthesized(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: *name}, Provisioner: provisioner.SyntheticDiskDriver,
+	d.addSynthesized(&storagev1.StorageClass{Name: *name, Provisioner: provisioner.SyntheticDiskDriver,
 		VolumeBindingMode: &mode})
 }

@@ -179,7 +179,7 @@ func (d *Dump) inferStatefulSetSpec(pod *corev1.Pod, set *appsv1.StatefulSet) *a
 		if v.PersistentVolumeClaim == nil || v.PersistentVolumeClaim.ClaimName != v.Name+"-"+pod.Name {
 			return false
 		}
-		claim := corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: v.Name}}
+		claim := corev1.PersistentVolumeClaim{Name: v.Name}
 		claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
 		ensureStorageRequest(&claim.Spec)
 		set.Spec.VolumeClaimTemplates = append(set.Spec.VolumeClaimTemplates, claim)
@@ -231,5 +231,5 @@ func podTemplateOf(pod *corev1.Pod, labels map[string]string) corev1.PodTemplate
 	spec.Priority = nil
 	spec.PreemptionPolicy = nil
 	api.RemoveMergedLabelKeys(spec)
-	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: *spec}
+	return corev1.PodTemplateSpec{Labels: labels, Spec: *spec}
 }

@@ -96,7 +96,7 @@ func (s *storageAdapter) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 			traits.reach = s.traitsOfClass(class).reach
 		}
 		if !hasClass || s.traitsOfClass(class) != traits {
-			claim.Spec.StorageClassName = ptr.To(s.addClass(traits))
+			claim.Spec.StorageClassName = new(s.addClass(traits))
 		}
 	}
 	claim.Annotations = nil // The annotations record the claim's old binding.

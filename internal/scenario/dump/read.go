@@ -471,12 +471,10 @@ var yamlErrorPattern = regexp.MustCompile(`^(?:error converting YAML to JSON: )?
 // splitParseError splits an error of parseObjects into a 1-based position and a message. The column is 1 for YAML, whose
 // parser reports only lines.
 func splitParseError(err error) (line, column int, message string) {
-	var invalid *jsonError
-	if errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*jsonError](err); ok {
 		return invalid.line, invalid.column, invalid.Error()
 	}
-	var wrongItem *itemError
-	if errors.As(err, &wrongItem) {
+	if wrongItem, ok := errors.AsType[*itemError](err); ok {
 		return max(wrongItem.line, 1), max(wrongItem.column, 1), wrongItem.Error()
 	}
 	found := yamlErrorPattern.FindStringSubmatch(err.Error())

@@ -110,7 +110,7 @@ func (d *Dump) ResolveFaultTarget(words string) (string, error) {
 		all = append(all, strings.Replace(master, "control-plane/", "node/", 1))
 	}
 	var targets []string
-	for _, word := range strings.Split(words, ",") {
+	for word := range strings.SplitSeq(words, ",") {
 		if strings.Contains(word, "=") {
 			nodes, err := d.nodesWithLabel(word)
 			if err != nil {

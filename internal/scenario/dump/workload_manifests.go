@@ -18,7 +18,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 )
@@ -65,7 +64,7 @@ func (d *Dump) portableNamespaces() []api.Object {
 		isBuiltIn := slices.Contains([]string{metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic, corev1.NamespaceNodeLease},
 			namespace.Name)
 		if len(labels) > 0 || !isBuiltIn && d.filesContain(api.Namespaces, "", namespace.Name) {
-			namespaces = append(namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace.Name, Labels: labels}})
+			namespaces = append(namespaces, &corev1.Namespace{Name: namespace.Name, Labels: labels})
 		}
 	}
 	return namespaces
@@ -198,7 +197,7 @@ func (d *Dump) customOwners() map[objectName][]metav1.OwnerReference {
 		}
 		top := chain[len(chain)-1]
 		reference := metav1.OwnerReference{APIVersion: top.Group + "/v1", Kind: top.Kind, Name: top.Name,
-			UID: types.UID(top.Kind + "-" + top.Name), Controller: ptr.To(true)}
+			UID: types.UID(top.Kind + "-" + top.Name), Controller: new(true)}
 		if top.Group == "" || !isCustomKind(reference) {
 			continue
 		}

@@ -99,7 +99,7 @@ func (p *planner) noteSameNameInOtherNamespace(o *decodedObject) {
 func (p *planner) create(o *decodedObject, scaling autoscalerChange) (*Write, api.Object, error) {
 	obj := o.object.DeepCopyObject().(api.Object)
 	if replicas := replicasField(obj); replicas != nil {
-		*replicas = ptr.To(p.autoscaledReplicas(o, ptr.Deref(*replicas, 1), scaling))
+		*replicas = new(p.autoscaledReplicas(o, ptr.Deref(*replicas, 1), scaling))
 	}
 	stored := obj.DeepCopyObject().(api.Object)
 	api.SetDefaults(stored)

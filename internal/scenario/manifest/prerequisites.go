@@ -95,21 +95,21 @@ var builtInNamespaces = []string{metav1.NamespaceDefault, metav1.NamespaceSystem
 
 func (s *prerequisiteSynthesizer) ensureNamespace(name string) {
 	if name != "" && !slices.Contains(builtInNamespaces, name) {
-		s.ensure(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, "namespaces that the files lack are made up: %s")
+		s.ensure(&corev1.Namespace{Name: name}, "namespaces that the files lack are made up: %s")
 	}
 }
 
 func (s *prerequisiteSynthesizer) ensureClassesAndAccount(namespace string, pod *corev1.PodSpec) {
 	if name := pod.ServiceAccountName; name != "" && name != "default" {
-		s.ensure(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}},
+		s.ensure(&corev1.ServiceAccount{Namespace: namespace, Name: name},
 			"ServiceAccounts that the files lack are made up: %s")
 	}
 	if name := pod.PriorityClassName; name != "" && !strings.HasPrefix(name, "system-") {
-		s.ensure(&schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Value: ptr.Deref(pod.Priority, 0)},
+		s.ensure(&schedulingv1.PriorityClass{Name: name, Value: ptr.Deref(pod.Priority, 0)},
 			"PriorityClasses that the files lack are made up, and preempt nothing: %s")
 	}
 	if name := ptr.Deref(pod.RuntimeClassName, ""); name != "" && s.release.Serves(api.RuntimeClasses) {
-		s.ensure(&nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Handler: "runc"},
+		s.ensure(&nodev1.RuntimeClass{Name: name, Handler: "runc"},
 			"RuntimeClasses that the files lack are made up, and run on every node: %s")
 	}
 }
@@ -184,7 +184,7 @@ func (s *prerequisiteSynthesizer) ensureConfigMap(namespace, name string, option
 		return
 	}
 	const note = "ConfigMaps that the files lack or leave empty are made up, with the keys that pods use: %s"
-	s.ensure(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}, note)
+	s.ensure(&corev1.ConfigMap{Namespace: namespace, Name: name}, note)
 	s.addKeys(s.find(api.ConfigMaps, namespace, name), items, note)
 }
 
@@ -193,7 +193,7 @@ func (s *prerequisiteSynthesizer) ensureSecret(namespace, name string, optional 
 		return
 	}
 	const note = "Secrets that the files lack or leave empty are made up, with the keys that pods use: %s"
-	s.ensure(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}, note)
+	s.ensure(&corev1.Secret{Namespace: namespace, Name: name}, note)
 	s.addKeys(s.find(api.Secrets, namespace, name), items, note)
 }
 
@@ -240,11 +240,11 @@ func (s *prerequisiteSynthesizer) ensureClaim(namespace, name string, objects []
 	if s.find(api.PersistentVolumeClaims, namespace, name) != nil {
 		return
 	}
-	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
+	claim := &corev1.PersistentVolumeClaim{Namespace: namespace, Name: name}
 	claim.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}
 	if podsMounting(objects, namespace, name) > 1 {
 		claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}
-		claim.Spec.StorageClassName = ptr.To("")
+		claim.Spec.StorageClassName = new("")
 		claim.Spec.VolumeName = volumeNameFor(claim)
 		s.ensure(claim, "claims that the files lack and that several pods mount are made up as shared file systems: %s")
 	} else {
@@ -281,7 +281,7 @@ func classNameOf(claim *corev1.PersistentVolumeClaim) *string {
 	if !api.HasStorageClass(claim) {
 		return nil
 	}
-	return ptr.To(api.StorageClassOfClaim(claim))
+	return new(api.StorageClassOfClaim(claim))
 }
 
 // ensureStorageFor synthesizes a PVC's StorageClass if it is missing. For a statically provisioned PVC, it synthesizes the missing
@@ -300,7 +300,7 @@ func (s *prerequisiteSynthesizer) ensureStorageFor(claim *corev1.PersistentVolum
 		return
 	}
 	name := cmp.Or(claim.Spec.VolumeName, volumeNameFor(claim))
-	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.PersistentVolumeSpec{
+	volume := &corev1.PersistentVolume{Name: name, Spec: corev1.PersistentVolumeSpec{
 		AccessModes:      claim.Spec.AccessModes,
 		Capacity:         claim.Spec.Resources.Requests,
 		VolumeMode:       claim.Spec.VolumeMode,
@@ -315,7 +315,7 @@ func (s *prerequisiteSynthesizer) ensureStorageFor(claim *corev1.PersistentVolum
 const defaultStorageClassName = "standard"
 
 func zonalStorageClass(name string) *storagev1.StorageClass {
-	return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: provisioner.SyntheticDiskDriver,
+	return &storagev1.StorageClass{Name: name, Provisioner: provisioner.SyntheticDiskDriver,
 		VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
 }
 

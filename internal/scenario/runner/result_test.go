@@ -56,10 +56,10 @@ func TestAnAnswerThatTheRunContradictsIsNotCorrect(t *testing.T) {
 	prints := scenario.Question{BeforeStep: "crash", Choices: []scenario.Scalar{"not ready", "ready"},
 		ChoiceOutputPatterns: []scenario.Scalar{"0/1$", "1/1$"}}
 	for _, q := range []scenario.Question{when, prints} {
-		q.Answer = ptr.To(1)
+		q.Answer = new(1)
 		_, err := run.CorrectQuizAnswer(&q)
 		require.NoError(t, err)
-		q.Answer = ptr.To(2)
+		q.Answer = new(2)
 		_, err = run.CorrectQuizAnswer(&q)
 		require.Error(t, err, q.Choices[1])
 	}

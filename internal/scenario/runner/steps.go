@@ -196,7 +196,7 @@ func (ss *stepSequence) start() {
 	ss.lastStart = r.Now()
 	on := cmp.Or(s.Machine, r.defaultMachine)
 	id := r.scope.Emit(sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/" + s.Name, Machine: on,
-		Component: "shell", Message: strings.TrimSpace(s.Run), Details: sim.Details{Name: strings.TrimSpace(s.Run)}})
+		Component: "shell", Message: strings.TrimSpace(s.Run), Name: strings.TrimSpace(s.Run)})
 	run := &stepRun{
 		Step:      s,
 		index:     number,

@@ -277,7 +277,7 @@ func (p *trafficProbe) buildRequest(s *probeRequest) *api.Request {
 		if s.writeTargetIndex > 0 {
 			r.Name += fmt.Sprintf("-%d", s.writeTargetIndex+1)
 		}
-		r.Verb, r.Object = api.Create, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: r.Name},
+		r.Verb, r.Object = api.Create, &corev1.ConfigMap{Namespace: r.Namespace, Name: r.Name,
 			Data: map[string]string{"probe": strconv.Itoa(p.sentCount)}}
 		if o.exists {
 			r.Verb = api.Update

@@ -23,7 +23,7 @@ func resolveAuthors(t *testing.T, o *Options, class []rosterEntry, files ...test
 	var all []*submission
 	for _, f := range files {
 		result := &drill.Result{Scenario: "small", Seed: drill.SeedForStudent(f.namedInSession, "small")}
-		all = append(all, &submission{File: f.file, pathParts: pathElements(f.file), workerResult: workerResult{Result: result, StudentInSession: f.namedInSession}})
+		all = append(all, &submission{File: f.file, pathParts: pathElements(f.file), Result: result, StudentInSession: f.namedInSession})
 	}
 	s := &cli.Streams{Getenv: func(name string) string { return map[string]string{"OWNER": "octo-ann"}[name] }}
 	if err := o.identifySubmitters(s, class, all); err != nil {
@@ -248,7 +248,7 @@ func TestSomebodyWhoIsNotListedDoesNotReplaceAStudent(t *testing.T) {
 
 func TestFeedbackNamesAFatalFailure(t *testing.T) {
 	result := &drill.Result{Max: 3, Examined: true, Harm: []drill.CriterionResult{{Name: "keeps the data", Fatal: true}}}
-	s := &submission{workerResult: workerResult{Result: result}}
+	s := &submission{Result: result}
 	assert.Equal(t, `Not passed: 0 of 3 points. "keeps the data" failed, which is fatal.`, s.Feedback())
 }
 

@@ -90,8 +90,8 @@ func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
 		var all []*submission
 		// any order: every matching pair is found
 		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} {
-			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed,
-				CommandsNotInSolutions: commandsOf(typed, own)}})
+			all = append(all, &submission{Result: &drill.Result{Student: student}, Typed: typed,
+				CommandsNotInSolutions: commandsOf(typed, own)})
 		}
 		flagPlagiarism(all)
 		for _, h := range all {
@@ -139,8 +139,8 @@ func TestNearCopiesAreFoundByWhatTheyShare(t *testing.T) {
 	} {
 		var all []*submission
 		add := func(student string, commands []string) {
-			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student},
-				Typed: strings.Join(commands, "\n"), CommandsNotInSolutions: slices.Sorted(slices.Values(commands))}})
+			all = append(all, &submission{Result: &drill.Result{Student: student},
+				Typed: strings.Join(commands, "\n"), CommandsNotInSolutions: slices.Sorted(slices.Values(commands))})
 		}
 		add("ann", slices.Concat(usual, anns))
 		add("bob", test.bob)

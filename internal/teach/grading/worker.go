@@ -162,8 +162,7 @@ func (t *workerTask) run(limits rlimit.Limits) (workerResult, error) {
 	if status := worker.ExitStatus(); status == cli.ExitInterrupted || status == cli.ExitTerminated {
 		return p, runner.ErrInterrupted
 	}
-	var over *rlimit.LimitError
-	if errors.As(ended, &over) {
+	if over, ok := errors.AsType[*rlimit.LimitError](ended); ok {
 		p.Error = over.Error() + ", and was killed (see ksim help limits)"
 	} else if err := gob.NewDecoder(&out).Decode(&p); err != nil {
 		p.setInternalError(cmp.Or(ended, err))

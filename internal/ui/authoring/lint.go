@@ -122,8 +122,7 @@ func argumentContaining(path string, args []string) string {
 // recordLoadResult stores the problems and warnings from loading the file, and returns the part of err that concerns it. Other files may
 // have been loaded with it; concernsFile tells by their paths which problems belong to this one.
 func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, concernsFile func(path string) bool) error {
-	var problems *source.Problems
-	if errors.As(err, &problems) {
+	if problems, ok := errors.AsType[*source.Problems](err); ok {
 		if err = problems.ErrForFiles(concernsFile); errors.As(err, &problems) {
 			l.Problems = problems.List()
 		}

@@ -12,7 +12,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"ksim/internal/report/printable"
@@ -104,8 +103,8 @@ func commandWithoutBatchFlags(c *cobra.Command) []string {
 func newJob(args []string, shards int32, image, claim string) *batchv1.Job {
 	name := "ksim-" + Digest(append([]string{fmt.Sprint(shards), image, claim}, args...)...)[:8]
 	return &batchv1.Job{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "batch/v1", Kind: "Job"},
-		ObjectMeta: metav1.ObjectMeta{Name: name},
+		APIVersion: "batch/v1", Kind: "Job",
+		Name: name,
 		Spec: batchv1.JobSpec{
 			CompletionMode:       new(batchv1.IndexedCompletion),
 			Completions:          &shards,
@@ -169,8 +168,8 @@ func newPodSpec(args []string, image, claim string) corev1.PodSpec {
 			},
 		}},
 		Volumes: []corev1.Volume{{
-			Name:         "data",
-			VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim}},
+			Name:                  "data",
+			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim},
 		}},
 	}
 }

@@ -62,8 +62,7 @@ func ExitStatusOf(err error) int {
 	if err == nil {
 		return ExitOK
 	}
-	var withStatus *StatusError
-	if errors.As(err, &withStatus) {
+	if withStatus, ok := errors.AsType[*StatusError](err); ok {
 		return withStatus.Status
 	}
 	return ExitUsage

@@ -136,8 +136,7 @@ func (f *ExamFile) loadDrill(name, sealed, place string) error {
 	if err == nil {
 		err = in.CheckDrill()
 	}
-	var problems *source.Problems
-	if errors.As(err, &problems) { // These errors already have a file and a line.
+	if _, ok := errors.AsType[*source.Problems](err); ok { // These errors already have a file and a line.
 		return err
 	}
 	if err != nil {
@@ -216,7 +215,7 @@ func (f *ExamFile) AsScenario() *scenario.Scenario {
 			if in, isNamed := f.drillByName[entry.Drill]; isNamed {
 				label = in.Name
 			}
-			whole.Grade = append(whole.Grade, scenario.GradeCriterion{Points: &entry.Points, Expectation: scenario.Expectation{Name: label}})
+			whole.Grade = append(whole.Grade, scenario.GradeCriterion{Points: &entry.Points, Name: label})
 		}
 	}
 	whole.Title = "An exam of " + story.FormatCountWithNoun(len(whole.Grade), "drill")

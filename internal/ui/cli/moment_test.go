@@ -25,7 +25,7 @@ func TestScenarioArgsRoundTrip(t *testing.T) {
 	require.NoError(t, os.WriteFile("my@1:00?seed=3", nil, 0o644))
 	m, err := ParseScenarioArg("my@1:00?seed=3")
 	require.NoError(t, err)
-	assert.Equal(t, ScenarioArg{Options: session.Options{ScenarioName: "my@1:00?seed=3"}}, m, "a file of that name")
+	assert.Equal(t, ScenarioArg{ScenarioName: "my@1:00?seed=3"}, m, "a file of that name")
 }
 
 func TestScenarioTimesAreCompleted(t *testing.T) {

@@ -45,7 +45,7 @@ func (c *Cockpit) runCommand(command string) {
 		p.text = append(p.text, "$ "+first)
 		p.followTail = true
 	} else if c.queuedCommandsSharePage {
-		c.openPage = &page{title: "Several commands", text: []string{"$ " + first}, receivingOutput: true, scrollList: scrollList{followTail: true}}
+		c.openPage = &page{title: "Several commands", text: []string{"$ " + first}, receivingOutput: true, followTail: true}
 	} else {
 		c.openPage = nil
 	}
@@ -365,7 +365,7 @@ func (c *Cockpit) showGrade() {
 		keys = contextLesson
 	}
 	c.openPage = &page{title: "Debrief", keyContext: keys,
-		text: splitLines(printable.EscapeText(text.String())), scrollList: scrollList{followTail: true}}
+		text: splitLines(printable.EscapeText(text.String())), followTail: true}
 }
 
 func drillTaskLines(d *session.Drill, width int) []screenLine {

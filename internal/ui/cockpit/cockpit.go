@@ -17,8 +17,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/utils/ptr"
-
 	"ksim/internal/live/session"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
@@ -221,7 +219,7 @@ func (c *Cockpit) showOutput() (replacedStatus bool) {
 		c.statusMessage = lines[len(lines)-1]
 	default:
 		c.statusMessage, c.openPage = "", &page{title: "$ " + c.currentCommand, text: lines, receivingOutput: true,
-			scrollList: scrollList{followTail: c.session.IsCommandRunning()}}
+			followTail: c.session.IsCommandRunning()}
 	}
 	return true
 }
@@ -286,17 +284,17 @@ func Summarize(of *session.Session) *ScreenSummary {
 		}
 		line := SummaryUpcomingEvent{Object: p.Object, Description: lasts + p.What, Setting: p.Setting}
 		if lasts == "" {
-			line.TimeUntil = ptr.To(runner.Seconds(p.T - frame.viewTime))
+			line.TimeUntil = new(runner.Seconds(p.T - frame.viewTime))
 		}
 		if p.Value > 0 {
-			line.SettingValue = ptr.To(runner.Seconds(p.Value))
+			line.SettingValue = new(runner.Seconds(p.Value))
 		}
 		s.UpcomingEvents = append(s.UpcomingEvents, line)
 	}
 	if a := of.RepairAdvice; a != nil && frame.unhealthy {
 		s.Advice = (&RepairAdvice{Command: a.Command})
 		if a.PartialRecovery == "" {
-			s.Advice.RecoveryTime = ptr.To(runner.Seconds(a.After))
+			s.Advice.RecoveryTime = new(runner.Seconds(a.After))
 		}
 	}
 	return s

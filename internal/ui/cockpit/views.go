@@ -40,7 +40,7 @@ func (c *Cockpit) openView(words []string) {
 		}
 	}
 	if render != nil && (len(words) == 1 || words[0] == "traffic") {
-		c.openPage = &page{title: strings.Join(words, " "), render: render, scrollList: scrollList{followTail: words[0] == "story"}}
+		c.openPage = &page{title: strings.Join(words, " "), render: render, followTail: words[0] == "story"}
 		return
 	}
 	if render != nil {
@@ -52,7 +52,7 @@ func (c *Cockpit) openView(words []string) {
 		words = []string{words[0], "-n", words[1]}
 	}
 	if q := parseKubectlGet(words, release); q != nil {
-		c.openPage = &page{title: "$ " + q.command, render: q.render, scrollList: scrollList{followTail: q.resource == api.Events}}
+		c.openPage = &page{title: "$ " + q.command, render: q.render, followTail: q.resource == api.Events}
 		return
 	}
 	kind, _, _ := strings.Cut(words[0], "/")

@@ -92,8 +92,7 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	}
 	signal.Stop(signals)
 	release() // from here on, a signal terminates ksim
-	var failed *exec.ExitError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		return cli.ExitStatus(exitStatusOf(failed))
 	}
 	if err != nil {

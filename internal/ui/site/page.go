@@ -139,7 +139,7 @@ func (w *siteWriter) writePage(name string, p pageData) error {
 	}
 	w.files[path.Join(p.Path, "index.html")] = bytes.TrimLeft(out.Bytes(), "\n")
 	if !isPersonal {
-		w.cards = append(w.cards, previewCard{path: p.Card, Card: card.Card{Kind: p.Kind, Title: p.Title}})
+		w.cards = append(w.cards, previewCard{path: p.Card, Kind: p.Kind, Title: p.Title})
 	}
 	return nil
 }

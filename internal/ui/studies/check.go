@@ -353,8 +353,7 @@ func (r *checkResult) checkStageSection(s *scenario.Scenario) error {
 	if err != nil {
 		return err
 	}
-	var problems *source.Problems
-	if errors.As(steps.Check(run), &problems) {
+	if problems, ok := errors.AsType[*source.Problems](steps.Check(run)); ok {
 		r.Verdict = runner.VerdictFail
 		for _, problem := range problems.List() {
 			r.Findings = append(r.Findings, proof.Finding{Problem: problem})

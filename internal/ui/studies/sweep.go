@@ -374,7 +374,7 @@ func (r *sweepResult) addMeasurement(e *runner.ExpectationResult) {
 		until = story.NotReachedValue(e.Evidence())
 	}
 	if e.IsMeasurement || e.Verdict == runner.VerdictFail {
-		r.Metrics = append(r.Metrics, sweepMetric{RunMetric: story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, IsExpectation: true})
+		r.Metrics = append(r.Metrics, sweepMetric{Name: e.Name, Unit: "time", MetricValue: until, IsExpectation: true})
 	}
 }
 
@@ -398,7 +398,7 @@ func (r *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	idle.Traffic = nil
 	idle.Steps = nil
 	idle.ClientMessages = nil
-	idle.Duration = ptr.To(faultFreeRunDuration)
+	idle.Duration = new(faultFreeRunDuration)
 	record, err := story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
@@ -407,7 +407,7 @@ func (r *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 		return nil
 	}
 	add := func(name string, value float64) {
-		cost := story.RunMetric{Name: name, Unit: "count", MetricValue: story.MetricValue{Value: value}}
+		cost := story.RunMetric{Name: name, Unit: "count", Value: value}
 		r.Metrics = append(r.Metrics, sweepMetric{RunMetric: cost, MeasuredWithoutFaults: true})
 	}
 	count := func(run *story.RunRecord, counts func(story.StateChange) bool) (n float64) {
@@ -430,7 +430,7 @@ func (r *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	if len(s.Spec.Workers()) == 0 {
 		return nil
 	}
-	idle.Duration = ptr.To(workerIsolationRunDuration)
+	idle.Duration = new(workerIsolationRunDuration)
 	idle.Steps = []scenario.Step{{Name: "a worker is cut off", At: ptr.To(time.Minute),
 		Run: strings.ReplaceAll(networkIsolationScript, "WORKER", s.Spec.Workers()[0].Name)}}
 	record, err = story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})

@@ -165,7 +165,7 @@ func (e costEstimator) EstimateCallCost(function, _ string, target *cost.AstNode
 	if limit, isLimited := limitArgOfSplitCall(function, args); isLimited {
 		result.Max = limit
 	}
-	return &cost.CallEstimate{CostEstimate: cost.CostEstimate{Max: work}, ResultSize: result}
+	return &cost.CallEstimate{Max: work, ResultSize: result}
 }
 
 // limitArgOfSplitCall returns the literal limit in a call such as self.split('/', 2).

@@ -89,10 +89,10 @@ func HasSubresource(name string, minor int) bool { return subresourceFirstMinor[
 func BuiltinCatalog(release *api.Release) *Catalog {
 	c := &Catalog{Release: release}
 	core := schema.GroupVersion{Version: "v1"}
-	c.addBuiltin(core, Resource{APIResource: metav1.APIResource{Name: "bindings", Kind: "Binding", Namespaced: true,
-		Verbs: []string{"create"}}})
-	c.addBuiltin(core, Resource{APIResource: metav1.APIResource{Name: "componentstatuses", Kind: "ComponentStatus",
-		ShortNames: []string{"cs"}, Verbs: []string{"get", "list"}}, Definition: api.ComponentStatuses})
+	c.addBuiltin(core, Resource{Name: "bindings", Kind: "Binding", Namespaced: true,
+		Verbs: []string{"create"}})
+	c.addBuiltin(core, Resource{Name: "componentstatuses", Kind: "ComponentStatus",
+		ShortNames: []string{"cs"}, Verbs: []string{"get", "list"}, Definition: api.ComponentStatuses})
 	for _, stored := range slices.Concat(api.Resources(), api.ReviewResources()) {
 		for _, name := range release.ServedVersionsOf(stored) {
 			gv := schema.FromAPIVersionAndKind(name, "").GroupVersion()
@@ -141,8 +141,8 @@ func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.R
 }
 
 func newResourceEntry(stored *api.Resource) Resource {
-	return Resource{Definition: stored, APIResource: metav1.APIResource{Name: stored.Plural, Kind: stored.GVK.Kind,
-		Namespaced: stored.Namespaced, ShortNames: stored.ShortNames, Categories: stored.Categories}}
+	return Resource{Definition: stored, Name: stored.Plural, Kind: stored.GVK.Kind,
+		Namespaced: stored.Namespaced, ShortNames: stored.ShortNames, Categories: stored.Categories}
 }
 
 // SubresourceKind returns an empty object and the kind of a subresource that has its own kind, such as scale. It
@@ -258,8 +258,8 @@ func versionFromAPIService(s APIService) *Version {
 		priority: s.Priority}
 	if s.Available && s.String() == metrics.GroupVersion {
 		read := []string{"get", "list"}
-		v.Resources = []Resource{{APIResource: metav1.APIResource{Name: "nodes", Kind: "NodeMetrics", Verbs: read}},
-			{APIResource: metav1.APIResource{Name: "pods", Kind: "PodMetrics", Namespaced: true, Verbs: read}}}
+		v.Resources = []Resource{{Name: "nodes", Kind: "NodeMetrics", Verbs: read},
+			{Name: "pods", Kind: "PodMetrics", Namespaced: true, Verbs: read}}
 	}
 	return v
 }

@@ -70,10 +70,10 @@ func (c *Catalog) Serve(t DocumentRef, accept, address string) *api.Response {
 		doc = c.aggregatedList(t.IsCoreGroup, form)
 		contentType += ";g=apidiscovery.k8s.io;v=" + form + ";as=APIGroupDiscoveryList"
 	case t.IsCoreGroup:
-		doc = metav1.APIVersions{TypeMeta: metav1.TypeMeta{Kind: "APIVersions"}, Versions: []string{"v1"},
+		doc = metav1.APIVersions{Kind: "APIVersions", Versions: []string{"v1"},
 			ServerAddressByClientCIDRs: []metav1.ServerAddressByClientCIDR{{ClientCIDR: "0.0.0.0/0", ServerAddress: address}}}
 	default:
-		doc = metav1.APIGroupList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "APIGroupList"}, Groups: c.groups()}
+		doc = metav1.APIGroupList{APIVersion: "v1", Kind: "APIGroupList", Groups: c.groups()}
 	}
 	if doc == nil {
 		return &api.Response{Status: 404, Body: "404 page not found\n"}
@@ -116,7 +116,7 @@ func (c *Catalog) groups() []metav1.APIGroup {
 }
 
 func (v *Version) resourceList() metav1.APIResourceList {
-	list := metav1.APIResourceList{TypeMeta: metav1.TypeMeta{Kind: "APIResourceList"}, GroupVersion: v.String(),
+	list := metav1.APIResourceList{Kind: "APIResourceList", GroupVersion: v.String(),
 		APIResources: []metav1.APIResource{}}
 	if v.Group != "" {
 		list.APIVersion = "v1"
@@ -135,13 +135,13 @@ func (v *Version) resourceList() metav1.APIResourceList {
 // fields.
 func (c *Catalog) aggregatedList(core bool, form string) apidiscoveryv2.APIGroupDiscoveryList {
 	list := apidiscoveryv2.APIGroupDiscoveryList{
-		TypeMeta: metav1.TypeMeta{APIVersion: "apidiscovery.k8s.io/" + form, Kind: "APIGroupDiscoveryList"}}
+		APIVersion: "apidiscovery.k8s.io/" + form, Kind: "APIGroupDiscoveryList"}
 	for _, v := range c.Versions {
 		if core != (v.Group == "") {
 			continue
 		}
 		if len(list.Items) == 0 || list.Items[len(list.Items)-1].Name != v.Group {
-			list.Items = append(list.Items, apidiscoveryv2.APIGroupDiscovery{ObjectMeta: metav1.ObjectMeta{Name: v.Group}})
+			list.Items = append(list.Items, apidiscoveryv2.APIGroupDiscovery{Name: v.Group})
 		}
 		entry := apidiscoveryv2.APIVersionDiscovery{Version: v.Version, Freshness: apidiscoveryv2.DiscoveryFreshnessCurrent}
 		if v.Stale {

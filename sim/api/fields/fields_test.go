@@ -33,8 +33,7 @@ func TestEveryFieldIsClassified(t *testing.T) {
 			return
 		}
 		seen[rt] = true
-		for i := range rt.NumField() {
-			f := rt.Field(i)
+		for f := range rt.Fields() {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			switch {
 			case f.Name == "TypeMeta" || name == "status":

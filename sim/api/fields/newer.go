@@ -74,9 +74,9 @@ func minorThatAddedField(t reflect.Type, name string) int {
 			return parseMinor(addedIn)
 		}
 	}
-	for i := range t.NumField() {
-		if _, inline, _ := jsonName(t.Field(i)); inline {
-			if addedIn := minorThatAddedField(t.Field(i).Type, name); addedIn > 0 {
+	for field := range t.Fields() {
+		if _, inline, _ := jsonName(field); inline {
+			if addedIn := minorThatAddedField(field.Type, name); addedIn > 0 {
 				return addedIn
 			}
 		}

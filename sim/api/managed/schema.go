@@ -109,7 +109,7 @@ func (b *schemaBuilder) fromGoType(t reflect.Type, m markers.Markers) smd.TypeRe
 	}
 	if !slices.ContainsFunc(b.types, func(d smd.TypeDef) bool { return d.Name == *ref.NamedType }) {
 		structure := &smd.Map{ElementRelationship: elementRelationshipOf(b.markers.OfType(t).MapType)}
-		b.types = append(b.types, smd.TypeDef{Name: *ref.NamedType, Atom: smd.Atom{Map: structure}})
+		b.types = append(b.types, smd.TypeDef{Name: *ref.NamedType, Map: structure})
 		structure.Fields = b.fieldsOf(t)
 		if structure.Fields == nil {
 			structure.ElementType = namedTypeRef(untypedDeduced)

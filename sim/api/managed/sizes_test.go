@@ -12,10 +12,10 @@ import (
 // The estimate must match the size of the entry that a real API server wrote for a kubelet's Lease.
 func TestSizeEstimateMatchesRealEntry(t *testing.T) {
 	now := metav1.NowMicro()
-	lease := &coordinationv1.Lease{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"},
-		ObjectMeta: metav1.ObjectMeta{Name: "worker-1", OwnerReferences: []metav1.OwnerReference{
-			{APIVersion: "v1", Kind: "Node", Name: "worker-1", UID: "58d37e9c-8fd6-4d40-8d64-0f5fb84d8a8d"}}},
-		Spec: coordinationv1.LeaseSpec{HolderIdentity: ptr.To("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
+	lease := &coordinationv1.Lease{APIVersion: "coordination.k8s.io/v1", Kind: "Lease",
+		Name: "worker-1", OwnerReferences: []metav1.OwnerReference{
+			{APIVersion: "v1", Kind: "Node", Name: "worker-1", UID: "58d37e9c-8fd6-4d40-8d64-0f5fb84d8a8d"}},
+		Spec: coordinationv1.LeaseSpec{HolderIdentity: new("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
 			RenewTime: &now}}
 	size := NewSizeEstimator().Estimate(lease, nil, "kubelet")
 	before := lease.Size()

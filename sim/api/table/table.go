@@ -42,7 +42,7 @@ type column struct {
 func newTable(names string, cells func(api.Object, time.Time) []string) table {
 	t := table{cells: cells}
 	for i, part := range strings.Split(names, "|") {
-		for _, word := range strings.Fields(part) {
+		for word := range strings.FieldsSeq(part) {
 			word, typed := strings.CutSuffix(word, "#")
 			name, kind, has := strings.Cut(word, ":")
 			c := stringColumn(strings.ReplaceAll(name, "_", " "))

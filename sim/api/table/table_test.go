@@ -83,7 +83,7 @@ func TestOldReleaseCellsMatchColumns(t *testing.T) {
 // Since v1.31, a deleted pod in a terminal phase is no longer shown as Terminating.
 func TestDeletedTerminalPodsShowTerminatingBeforeV131(t *testing.T) {
 	gone := metav1.NewTime(time.Unix(1e6, 0))
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "x", DeletionTimestamp: &gone}}
+	pod := &corev1.Pod{Name: "x", DeletionTimestamp: &gone}
 	for _, tt := range []struct {
 		phase corev1.PodPhase
 		minor int

@@ -99,7 +99,7 @@ func CountCompletionIndexes(text string, end int) (total int, err error) {
 		return 0, nil
 	}
 	last := -1
-	for _, part := range strings.Split(text, ",") {
+	for part := range strings.SplitSeq(text, ",") {
 		limits := strings.Split(part, "-")
 		if len(limits) > 2 {
 			return 0, fmt.Errorf("the fragment %q violates the requirement that an index interval can have at most two "+

@@ -36,7 +36,7 @@ func TestMetadataFastPathMatchesLibrary(t *testing.T) {
 func TestErrorsAboutLabelsAndAnnotationsAreInTheOrderOfTheirKeys(t *testing.T) {
 	obj := &metav1.ObjectMeta{Name: "a", Labels: map[string]string{"valid": "yes"}, Annotations: map[string]string{}}
 	var wantLabels, wantAnnotations, got []any
-	for _, letter := range strings.Split("abcdefghij", "") {
+	for letter := range strings.SplitSeq("abcdefghij", "") {
 		obj.Labels[letter+"!"] = "-" + letter
 		wantLabels = append(wantLabels, letter+"!", "-"+letter)
 		obj.Annotations[letter+"?"] = ""

@@ -229,8 +229,8 @@ func (f *validator) validateStatefulSetSpec(s *appsv1.StatefulSetSpec) {
 				return v.Name == claim.Name
 			})
 			template.Spec.Volumes = append(template.Spec.Volumes, corev1.Volume{Name: claim.Name,
-				VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{
-					ClaimName: claim.Name}}})
+				PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{
+					ClaimName: claim.Name}})
 		}
 	}
 	f.validateWorkloadTemplate(template, s.Selector, "StatefulSet")

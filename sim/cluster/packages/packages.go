@@ -52,7 +52,7 @@ func Installed(m *hardware.Machine) []Package {
 	}
 	data, _ := m.Disk().ReadFile(DpkgStatusFile) // cannot fail: the file was just read
 	var list []Package
-	for _, line := range strings.Split(string(data), "\n") { // the file was edited by hand, so parse its text
+	for line := range strings.SplitSeq(string(data), "\n") { // the file was edited by hand, so parse its text
 		field, value, _ := strings.Cut(line, ": ")
 		switch {
 		case field == "Package":

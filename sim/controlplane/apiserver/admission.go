@@ -263,7 +263,7 @@ func (q *request) mountServiceAccountToken(pod *corev1.Pod) {
 	}
 	if needed {
 		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: name,
-			VolumeSource: corev1.VolumeSource{Projected: q.server.serviceAccountTokenProjection()}})
+			Projected: q.server.serviceAccountTokenProjection()})
 	}
 }
 
@@ -278,8 +278,8 @@ func (s *Server) serviceAccountTokenProjection() *corev1.ProjectedVolumeSource {
 				{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{
 					ExpirationSeconds: ptr.To[int64](3607), Path: "token"}},
 				{ConfigMap: &corev1.ConfigMapProjection{
-					LocalObjectReference: corev1.LocalObjectReference{Name: "kube-root-ca.crt"},
-					Items:                []corev1.KeyToPath{{Key: "ca.crt", Path: "ca.crt"}}}},
+					Name:  "kube-root-ca.crt",
+					Items: []corev1.KeyToPath{{Key: "ca.crt", Path: "ca.crt"}}}},
 				{DownwardAPI: &corev1.DownwardAPIProjection{Items: []corev1.DownwardAPIVolumeFile{{Path: "namespace",
 					FieldRef: &corev1.ObjectFieldSelector{APIVersion: "v1", FieldPath: "metadata.namespace"}}}}},
 			}}
@@ -408,7 +408,7 @@ func (s *Server) addTolerations(pod *corev1.Pod) {
 		})
 		if !tolerated {
 			pod.Spec.Tolerations = append(pod.Spec.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists,
-				Effect: corev1.TaintEffectNoExecute, TolerationSeconds: ptr.To(seconds[key])})
+				Effect: corev1.TaintEffectNoExecute, TolerationSeconds: new(seconds[key])})
 		}
 	}
 }

@@ -64,10 +64,9 @@ func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) 
 	answer, err := transport.Do(p, address, &api.Request{Verb: api.Get, Path: r.Path, TLS: s.frontProxyTLS(address)},
 		s.options.requestTimeout)
 	transport.Close()
-	var refusal *apierrors.StatusError
 	if resp, ok := answer.(*api.Response); ok {
 		call.Reply(resp)
-	} else if errors.As(err, &refusal) {
+	} else if refusal, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		call.Fail(refusal)
 	} else {
 		call.Reply(unavailable)

@@ -41,8 +41,8 @@ func (q *request) trackFieldOwnership(existing api.Object) *fieldOwnership {
 		tracked = q.ManagedFields || bytes.Contains(q.Patch, []byte("managedFields")) ||
 			q.Object != nil && q.Object.GetManagedFields() != nil
 	}
-	o := &fieldOwnership{computesManagedFields: tracked, Write: managed.Write{Resource: q.Resource, ClientVersionView: q.VersionView,
-		Subresource: q.Subresource, Manager: q.fieldManagerName(), Time: q.server.now(), Old: existing}}
+	o := &fieldOwnership{computesManagedFields: tracked, Resource: q.Resource, ClientVersionView: q.VersionView,
+		Subresource: q.Subresource, Manager: q.fieldManagerName(), Time: q.server.now(), Old: existing}
 	if tracked && existing != nil {
 		o.oldManagedFields = q.withManagedFields(existing).GetManagedFields()
 	}

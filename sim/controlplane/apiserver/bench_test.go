@@ -35,9 +35,9 @@ func BenchmarkLeaseRenewalThroughRaft(b *testing.B) {
 
 func runLeaseRenewalBenchmark(b *testing.B, bench *serverFixture) {
 	resp, err := bench.create(&coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Name: "worker-1", Namespace: corev1.NamespaceNodeLease},
-		Spec: coordinationv1.LeaseSpec{HolderIdentity: ptr.To("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
-			RenewTime: ptr.To(metav1.NewMicroTime(time.Unix(0, 0)))}})
+		Name: "worker-1", Namespace: corev1.NamespaceNodeLease,
+		Spec: coordinationv1.LeaseSpec{HolderIdentity: new("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
+			RenewTime: new(metav1.NewMicroTime(time.Unix(0, 0)))}})
 	require.NoError(b, err)
 	w := bench.watch(&api.Request{Resource: api.Leases, ResourceVersion: "0"})
 	bench.advanceBy(time.Second)
@@ -48,7 +48,7 @@ func runLeaseRenewalBenchmark(b *testing.B, bench *serverFixture) {
 		lease := resp.Object.(*coordinationv1.Lease)
 		for range b.N {
 			lease = lease.DeepCopy()
-			lease.Spec.RenewTime = ptr.To(metav1.NewMicroTime(time.Unix(0, int64(p.Now()))))
+			lease.Spec.RenewTime = new(metav1.NewMicroTime(time.Unix(0, int64(p.Now()))))
 			lease, err = api.UpdateObject(p, bench.client, lease)
 			require.NoError(b, err)
 			w.events = w.events[:0]

@@ -62,7 +62,7 @@ const (
 
 func systemPriorityClasses() []*schedulingv1.PriorityClass {
 	class := func(name string, value int32, why string) *schedulingv1.PriorityClass {
-		return &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Value: value, Description: why,
+		return &schedulingv1.PriorityClass{Name: name, Value: value, Description: why,
 			PreemptionPolicy: ptr.To(corev1.PreemptLowerPriority)}
 	}
 	return []*schedulingv1.PriorityClass{
@@ -77,16 +77,16 @@ func systemPriorityClasses() []*schedulingv1.PriorityClass {
 // cannot be created in time, it ends the process and reports false.
 func (s *Server) bootstrap(p *sim.Proc) bool {
 	for _, ns := range s.systemNamespaces() {
-		s.ensureObjectExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
+		s.ensureObjectExists(p, api.Namespaces, &corev1.Namespace{Name: ns})
 	}
 	s.reportChangedServiceRange()
-	s.ensureObjectExists(p, api.ConfigMaps, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "extension-apiserver-authentication",
-		Namespace: metav1.NamespaceSystem}, Data: map[string]string{
-		"requestheader-allowed-names":        `["front-proxy-client"]`,
-		"requestheader-extra-headers-prefix": `["X-Remote-Extra-"]`,
-		"requestheader-group-headers":        `["X-Remote-Group"]`,
-		"requestheader-username-headers":     `["X-Remote-User"]`,
-	}})
+	s.ensureObjectExists(p, api.ConfigMaps, &corev1.ConfigMap{Name: "extension-apiserver-authentication",
+		Namespace: metav1.NamespaceSystem, Data: map[string]string{
+			"requestheader-allowed-names":        `["front-proxy-client"]`,
+			"requestheader-extra-headers-prefix": `["X-Remote-Extra-"]`,
+			"requestheader-group-headers":        `["X-Remote-Group"]`,
+			"requestheader-username-headers":     `["X-Remote-User"]`,
+		}})
 	for _, class := range systemPriorityClasses() {
 		s.ensureObjectExists(p, api.PriorityClasses, class)
 	}
@@ -190,7 +190,7 @@ func (s *Server) runNamespaceController(p *sim.Proc) {
 			continue
 		}
 		for _, ns := range s.systemNamespaces() {
-			s.ensureObjectExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
+			s.ensureObjectExists(p, api.Namespaces, &corev1.Namespace{Name: ns})
 		}
 	}
 }
@@ -222,8 +222,8 @@ func (s *Server) renewIdentityLease(p *sim.Proc, name, holder string) {
 		r.Verb, r.Object = api.Update, lease
 	} else {
 		r.Object = &coordinationv1.Lease{
-			ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem, Labels: map[string]string{
-				"apiserver.kubernetes.io/identity": "kube-apiserver", corev1.LabelHostname: s.machineName}},
+			Name: name, Namespace: metav1.NamespaceSystem, Labels: map[string]string{
+				"apiserver.kubernetes.io/identity": "kube-apiserver", corev1.LabelHostname: s.machineName},
 			Spec: coordinationv1.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: ptr.To[int32](identityLeaseSeconds),
 				RenewTime: &now}}
 	}

@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -56,7 +55,7 @@ func (s *Server) componentStatuses(p *sim.Proc) (list []api.Object) {
 		if !healthy {
 			status = corev1.ConditionFalse
 		}
-		list = append(list, &corev1.ComponentStatus{ObjectMeta: metav1.ObjectMeta{Name: name},
+		list = append(list, &corev1.ComponentStatus{Name: name,
 			Conditions: []corev1.ComponentCondition{{Type: corev1.ComponentHealthy, Status: status, Message: message,
 				Error: problem}}})
 	}

@@ -229,7 +229,7 @@ func (s *Server) recordCertExpiry(cert hardware.Certificate, client *hardware.Ma
 		return
 	}
 	e := sim.Event{Level: sim.LevelSignificant, Reason: "CertificateRejected", Cause: clock.LastJumpCause(),
-		Details: sim.Details{Name: client.Name}}
+		Name: client.Name}
 	switch {
 	case s.certExpired:
 		e = sim.Event{Level: sim.LevelSignificant, Reason: "CertificateExpired",

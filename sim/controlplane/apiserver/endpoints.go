@@ -159,7 +159,7 @@ func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.
 		return nil, err
 	}
 	if old == nil {
-		old = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault}}
+		old = &corev1.Endpoints{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault}
 	}
 	ports := []corev1.EndpointPort{{Name: "https", Port: int32(s.options.securePort), Protocol: corev1.ProtocolTCP}}
 	hasAddresses := hasExactAddresses(old, ips)
@@ -203,8 +203,8 @@ func hasExactAddresses(e *corev1.Endpoints, ips []string) bool {
 
 // sliceFromEndpoints returns the EndpointSlice that corresponds to the kubernetes Endpoints (reconcilers/endpointsadapter.go).
 func sliceFromEndpoints(e *corev1.Endpoints) *discoveryv1.EndpointSlice {
-	slice := &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4, ObjectMeta: metav1.ObjectMeta{Name: e.Name,
-		Namespace: e.Namespace, Labels: map[string]string{discoveryv1.LabelServiceName: e.Name}}}
+	slice := &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4, Name: e.Name,
+		Namespace: e.Namespace, Labels: map[string]string{discoveryv1.LabelServiceName: e.Name}}
 	if len(e.Subsets) == 0 {
 		return slice
 	}
@@ -214,7 +214,7 @@ func sliceFromEndpoints(e *corev1.Endpoints) *discoveryv1.EndpointSlice {
 	}
 	for i, a := range slices.Concat(subset.Addresses, subset.NotReadyAddresses) {
 		slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{Addresses: []string{a.IP}, NodeName: a.NodeName,
-			TargetRef: a.TargetRef, Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(i < len(subset.Addresses))}})
+			TargetRef: a.TargetRef, Conditions: discoveryv1.EndpointConditions{Ready: new(i < len(subset.Addresses))}})
 	}
 	return slice
 }
@@ -293,8 +293,8 @@ func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 	}
 	_, err = s.doLoopbackRequest(p, &api.Request{Verb: api.Create, Resource: api.Services, Namespace: metav1.NamespaceDefault,
 		Object: &corev1.Service{
-			ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault,
-				Labels: map[string]string{"provider": "kubernetes", "component": "apiserver"}},
+			Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault,
+			Labels: map[string]string{"provider": "kubernetes", "component": "apiserver"},
 			Spec: corev1.ServiceSpec{ClusterIP: address, Type: corev1.ServiceTypeClusterIP,
 				SessionAffinity: corev1.ServiceAffinityNone, IPFamilies: []corev1.IPFamily{corev1.IPv4Protocol},
 				IPFamilyPolicy: ptr.To(corev1.IPFamilyPolicySingleStack),

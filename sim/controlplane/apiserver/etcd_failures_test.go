@@ -96,7 +96,7 @@ func TestSingleHealthCheckGivesItsReason(t *testing.T) {
 func TestQuotaAdmissionWithoutEtcd(t *testing.T) {
 	b := newFixture(t).waitReady()
 	hard := corev1.ResourceList{"configmaps": resource.MustParse("2"), "secrets": resource.MustParse("1")}
-	resp, err := b.create(&corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "q", Namespace: "default"},
+	resp, err := b.create(&corev1.ResourceQuota{Name: "q", Namespace: "default",
 		Spec: corev1.ResourceQuotaSpec{Hard: hard}})
 	require.NoError(t, err)
 	counted := resp.Object.DeepCopyObject().(*corev1.ResourceQuota)
@@ -106,7 +106,7 @@ func TestQuotaAdmissionWithoutEtcd(t *testing.T) {
 		Name: "q", Object: counted})
 	require.NoError(t, err)
 	b.loseEtcd()
-	_, err = b.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "s", Namespace: "default"}})
+	_, err = b.create(&corev1.Secret{Name: "s", Namespace: "default"})
 	assert.ErrorContains(t, err, "exceeded quota", "a refusal needs no write")
 	began := b.kernel.Now()
 	_, err = b.create(newConfigMap("cm"))
@@ -128,7 +128,7 @@ func TestEtcdErrorWhileAllocatingAClusterIP(t *testing.T) {
 	} {
 		b := newFixtureForRelease(t, tt.minor).waitReady()
 		b.etcd.txnError = raft.ErrNoSpace
-		_, err := b.create(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "s", Namespace: "default"},
+		_, err := b.create(&corev1.Service{Name: "s", Namespace: "default",
 			Spec: corev1.ServiceSpec{ClusterIP: tt.clusterIP, Ports: []corev1.ServicePort{{Port: 80}}}})
 		assert.EqualError(t, err, tt.want, "v1.%d", tt.minor)
 	}

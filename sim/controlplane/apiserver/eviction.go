@@ -205,7 +205,7 @@ func (e *evictionRequest) decrementAllowedDisruptions(p *sim.Proc, pdb *policyv1
 func (e *evictionRequest) emitRefusal(pdb *policyv1.PodDisruptionBudget) {
 	event := sim.Event{Level: sim.LevelSignificant, Reason: "EvictionRefused", Machine: e.Machine, Component: e.requesterComponentName(),
 		Object: api.TraceObjectName(e.pod), Related: api.TraceObjectName(pdb), Cause: e.traceCause,
-		Details: sim.Details{Count: int64(pdb.Status.CurrentHealthy), Total: int64(pdb.Status.DesiredHealthy)}}
+		Count: int64(pdb.Status.CurrentHealthy), Total: int64(pdb.Status.DesiredHealthy)}
 	reported := e.server.sharedState.refusedEvictions
 	if reported[e.pod.UID] != 0 {
 		event.Level, event.Since = sim.LevelDetail, reported[e.pod.UID]

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -357,7 +356,7 @@ func (f *serverFixture) get(r *api.Resource, name string) (*api.Response, error)
 func (f *serverFixture) bindPod(pod, node string) error {
 	f.t.Helper()
 	_, err := f.request(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "binding", Namespace: "default",
-		Name: pod, Object: &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: pod, Namespace: "default"},
+		Name: pod, Object: &corev1.Binding{Name: pod, Namespace: "default",
 			Target: corev1.ObjectReference{Kind: "Node", Name: node}}})
 	return err
 }

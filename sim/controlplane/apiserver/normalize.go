@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 	"ksim/sim/api/fields"
@@ -120,7 +119,7 @@ func (q *request) setPhaseTransitionTime(s, old *corev1.PersistentVolumeStatus) 
 	case s.Phase == old.Phase && s.LastPhaseTransitionTime == nil:
 		s.LastPhaseTransitionTime = old.LastPhaseTransitionTime
 	case s.Phase != old.Phase && (s.LastPhaseTransitionTime == nil || s.LastPhaseTransitionTime.Equal(old.LastPhaseTransitionTime)):
-		s.LastPhaseTransitionTime = ptr.To(q.server.now())
+		s.LastPhaseTransitionTime = new(q.server.now())
 	}
 }
 

@@ -95,9 +95,9 @@ func setPodCondition(pod *corev1.Pod, c corev1.PodCondition, now metav1.Time) {
 // scaleOf returns the Scale of a workload (pkg/registry/apps/*/storage/storage.go ScaleREST).
 func (q *request) scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
 	scale := &autoscalingv1.Scale{
-		TypeMeta: metav1.TypeMeta{APIVersion: "autoscaling/v1", Kind: "Scale"},
-		ObjectMeta: metav1.ObjectMeta{Name: obj.GetName(), Namespace: obj.GetNamespace(), UID: obj.GetUID(),
-			ResourceVersion: obj.GetResourceVersion(), CreationTimestamp: obj.GetCreationTimestamp()},
+		APIVersion: "autoscaling/v1", Kind: "Scale",
+		Name: obj.GetName(), Namespace: obj.GetNamespace(), UID: obj.GetUID(),
+		ResourceVersion: obj.GetResourceVersion(), CreationTimestamp: obj.GetCreationTimestamp(),
 	}
 	if u, custom := obj.(*unstructured.Unstructured); custom {
 		return scale, q.fillCustomResourceScale(u, scale)

@@ -18,12 +18,12 @@ import (
 )
 
 func newPod(name string) *corev1.Pod {
-	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
+	return &corev1.Pod{Name: name, Namespace: "default",
 		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "nginx"}}}}
 }
 
 func newConfigMap(name string) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
+	return &corev1.ConfigMap{Name: name, Namespace: "default",
 		Data: map[string]string{"a": "1"}}
 }
 
@@ -174,7 +174,7 @@ func TestPodGetsTolerationsPriorityAndAccount(t *testing.T) {
 
 func TestPodPriorityComesFromPriorityClass(t *testing.T) {
 	class := func(name string, value int32, policy corev1.PreemptionPolicy, isDefault bool) *schedulingv1.PriorityClass {
-		return &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Value: value, GlobalDefault: isDefault,
+		return &schedulingv1.PriorityClass{Name: name, Value: value, GlobalDefault: isDefault,
 			PreemptionPolicy: &policy}
 	}
 	b := newFixture(t).waitReady()

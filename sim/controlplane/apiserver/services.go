@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -59,10 +58,10 @@ func (s *Server) reportChangedServiceRange() {
 // it.
 func (q *request) encodeIPAddressObject(address string, svc *corev1.Service) []byte {
 	sum := sha256.Sum256([]byte(address))
-	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: address, CreationTimestamp: q.server.now(),
+	ip := &networkingv1.IPAddress{Name: address, CreationTimestamp: q.server.now(),
 		UID: types.UID(fmt.Sprintf("%x-%x-4%x-8%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])),
 		Labels: map[string]string{networkingv1.LabelIPAddressFamily: string(corev1.IPv4Protocol),
-			networkingv1.LabelManagedBy: "ipallocator.k8s.io"}, Generation: 1},
+			networkingv1.LabelManagedBy: "ipallocator.k8s.io"}, Generation: 1,
 		Spec: networkingv1.IPAddressSpec{ParentRef: &networkingv1.ParentReference{Resource: "services",
 			Namespace: q.Namespace, Name: svc.Name}}}
 	value, err := api.Encode(ip)

@@ -116,8 +116,8 @@ func (q *request) commitEtcdWrite(p *sim.Proc, w *etcdKeyWrite) (revision int64,
 // traceEvent returns the trace event to emit once the write has committed.
 func (q *request) traceEvent(w *etcdKeyWrite) sim.Event {
 	e := sim.Event{Level: w.traceLevel, Reason: w.traceReason, Object: w.objectIdentity.traceName, Component: q.requesterComponentName(), Cause: q.traceCause,
-		Machine: cmp.Or(q.Machine, q.server.machineName)}
-	e.Name = q.Subresource
+		Machine: cmp.Or(q.Machine, q.server.machineName),
+		Name:    q.Subresource}
 	if w.traceLevel != sim.LevelRoutine {
 		e.Message = subresourceTraceNote(q.Subresource)
 	}

@@ -72,7 +72,7 @@ func TestOversizedPatchesAreRejected(t *testing.T) {
 
 func TestStrategicMergeSupportsNumericKeys(t *testing.T) {
 	b := newFixture(t).waitReady()
-	_, err := b.create(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"},
+	_, err := b.create(&corev1.Service{Namespace: "default", Name: "web",
 		Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(80)}}}})
 	require.NoError(t, err)
 	resp, err := b.patch(api.Services, "web", "", types.StrategicMergePatchType,
@@ -105,7 +105,7 @@ func TestSpecAndStatusAreUpdatedSeparately(t *testing.T) {
 
 func newDeployment(name string, replicas int32) *appsv1.Deployment {
 	set := map[string]string{"app": name}
-	return &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
+	return &appsv1.Deployment{Name: name, Namespace: "default",
 		Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: set},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: set}, Spec: newPod("x").Spec}}}
 }
@@ -134,7 +134,7 @@ func TestScaleIsReadAndWritten(t *testing.T) {
 
 func TestTerminatingNamespaceRejectsCreates(t *testing.T) {
 	b := newFixture(t).waitReady()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}
+	ns := &corev1.Namespace{Name: "shop"}
 	_, err := b.create(ns)
 	require.NoError(t, err)
 	b.advanceBy(time.Second)
@@ -187,7 +187,7 @@ func TestServicesGetUniqueClusterIPs(t *testing.T) {
 	b := newFixture(t).waitReady()
 	seen := map[string]bool{}
 	for _, name := range []string{"a", "b", "c"} {
-		resp, err := b.create(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
+		resp, err := b.create(&corev1.Service{Name: name, Namespace: "default",
 			Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeNodePort, Ports: []corev1.ServicePort{{Port: 80}}}})
 		require.NoError(t, err)
 		svc := resp.Object.(*corev1.Service)
@@ -209,7 +209,7 @@ func (f *serverFixture) countKeys(prefix string) int {
 
 func TestEventsAreStoredForAnHour(t *testing.T) {
 	b := newFixture(t).waitReady()
-	_, err := b.create(&corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "web-1.1", Namespace: "default"},
+	_, err := b.create(&corev1.Event{Name: "web-1.1", Namespace: "default",
 		InvolvedObject: corev1.ObjectReference{Kind: "Pod", Name: "web-1", Namespace: "default"}, Reason: "Killing",
 		Type: "Normal"})
 	require.NoError(t, err)
@@ -228,8 +228,8 @@ func TestCompactionLagsByOneInterval(t *testing.T) {
 // createPDB creates a PodDisruptionBudget for app=web with the given status.
 func (f *serverFixture) createPDB(name string, allowed, healthy, desired int32) {
 	f.t.Helper()
-	resp, err := f.create(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
-		Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: ptr.To(intstr.FromInt32(desired)),
+	resp, err := f.create(&policyv1.PodDisruptionBudget{Name: name, Namespace: "default",
+		Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromInt32(desired)),
 			Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}})
 	require.NoError(f.t, err)
 	pdb := resp.Object.DeepCopyObject().(*policyv1.PodDisruptionBudget)
@@ -256,7 +256,7 @@ func (f *serverFixture) createRunningPod(name, ready string) {
 func (f *serverFixture) evict(name string) error {
 	f.t.Helper()
 	_, err := f.rawRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
-		Name: name, Object: &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}}})
+		Name: name, Object: &policyv1.Eviction{Name: name, Namespace: "default"}})
 	return err
 }
 
@@ -288,7 +288,7 @@ func TestEvictionWithADryRunInItsBodyChangesNothing(t *testing.T) {
 	b.createRunningPod("web-1", "True")
 	b.createPDB("web", 1, 4, 3)
 	_, err := b.rawRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
-		Name: "web-1", Object: &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "web-1"},
+		Name: "web-1", Object: &policyv1.Eviction{Name: "web-1",
 			DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}})
 	require.NoError(t, err)
 	resp, err := b.get(api.Pods, "web-1")

@@ -189,7 +189,7 @@ func (s *Server) getCached(r *api.Resource, namespace, name string) api.Object {
 // ongoing failure, or 0. The state is shared by all API servers, so each transition is reported once.
 func (s *Server) reportWebhookState(w *webhook, err error) sim.EventID {
 	failing := s.sharedState.failingWebhooks
-	event := sim.Event{Level: sim.LevelSignificant, Object: api.TraceObjectName(w.configuration), Details: sim.Details{Name: w.Name}}
+	event := sim.Event{Level: sim.LevelSignificant, Object: api.TraceObjectName(w.configuration), Name: w.Name}
 	key := string(w.configuration.GetUID()) + "/" + w.Name
 	switch {
 	case err != nil && failing[key] == 0:

@@ -10,7 +10,6 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
@@ -413,9 +412,9 @@ func (c *attachDetachController) attach(p *sim.Proc, pod *corev1.Pod, v *corev1.
 	if v.Spec.CSI != nil {
 		driver = v.Spec.CSI.Driver
 	}
-	_, err := api.CreateObject(p, c.client, &storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{
-		Name: api.AttachmentName(v, pod.Spec.NodeName)}, Spec: storagev1.VolumeAttachmentSpec{Attacher: driver,
-		NodeName: pod.Spec.NodeName, Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &v.Name}}})
+	_, err := api.CreateObject(p, c.client, &storagev1.VolumeAttachment{
+		Name: api.AttachmentName(v, pod.Spec.NodeName), Spec: storagev1.VolumeAttachmentSpec{Attacher: driver,
+			NodeName: pod.Spec.NodeName, Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &v.Name}}})
 	if api.IsAlreadyExists(err) {
 		return nil
 	}

@@ -63,8 +63,8 @@ func (f *controllerFixture) advanceTo(d time.Duration) {
 // addNode creates a Ready node whose kubelet renews its Lease every 10s.
 func (f *controllerFixture) addNode(name, zone string) {
 	now := metav1.NewTime(f.kernel.WallClockTime(f.kernel.Now()))
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name),
-		Labels: map[string]string{}}}
+	node := &corev1.Node{Name: name, UID: types.UID("uid-" + name),
+		Labels: map[string]string{}}
 	if zone != "" {
 		node.Labels[corev1.LabelTopologyZone] = zone
 	}
@@ -95,7 +95,7 @@ func (f *controllerFixture) startKubelet(name string) {
 		for {
 			now := metav1.NewMicroTime(f.kernel.WallClockTime(f.kernel.Now()))
 			f.lastLeaseRenewalByNode[name] = p.Now().Duration()
-			f.server.Put(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease", Name: name},
+			f.server.Put(&coordinationv1.Lease{Namespace: "kube-node-lease", Name: name,
 				Spec: coordinationv1.LeaseSpec{RenewTime: &now}})
 			p.Sleep(p.Scope().Rand(name).Jitter(10*time.Second, 40))
 		}
@@ -153,7 +153,7 @@ func nodeReadyStatus(node *corev1.Node) corev1.ConditionStatus {
 
 // addPod creates a Running, Ready pod that tolerates not-ready and unreachable nodes for 300s.
 func (f *controllerFixture) addPod(name, node string) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+	pod := &corev1.Pod{Namespace: "default", Name: name,
 		Spec: corev1.PodSpec{NodeName: node, Tolerations: defaultTolerations()}}
 	f.markPodReady(pod)
 	return f.server.Put(pod).(*corev1.Pod)
@@ -202,7 +202,7 @@ func (f *controllerFixture) runNewPods(nodes ...string) {
 
 func (f *controllerFixture) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
 	labels := map[string]string{"app": name}
-	return f.server.Put(&appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
+	return f.server.Put(&appsv1.ReplicaSet{Namespace: "default", Name: name, Generation: 1,
 		Spec: appsv1.ReplicaSetSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels},
 				Spec: corev1.PodSpec{Tolerations: defaultTolerations()}}}}).(*appsv1.ReplicaSet)

@@ -342,9 +342,9 @@ func (s *cronJobSync) jobName(at time.Time) string {
 // for.
 func (s *cronJobSync) create(p *sim.Proc, at time.Time) (bool, error) {
 	template := s.cronJob.Spec.JobTemplate.DeepCopy()
-	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: s.cronJob.Namespace, Name: s.jobName(at),
+	job := &batchv1.Job{Namespace: s.cronJob.Namespace, Name: s.jobName(at),
 		Labels: template.Labels, Annotations: cloneStringMap(template.Annotations),
-		OwnerReferences: []metav1.OwnerReference{*ownerReference(s.cronJob)}}, Spec: template.Spec}
+		OwnerReferences: []metav1.OwnerReference{*ownerReference(s.cronJob)}, Spec: template.Spec}
 	if s.release.CronJobAnnotatesScheduledTime {
 		job.Annotations[batchv1.CronJobScheduledTimestampAnnotation] = at.Format(time.RFC3339)
 	}

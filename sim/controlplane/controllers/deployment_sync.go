@@ -226,8 +226,8 @@ func (r *rollout) createNewReplicaSet(p *sim.Proc, revision int64) error {
 	selector := r.deployment.Spec.Selector.DeepCopy()
 	selector.MatchLabels = withTemplateHashLabel(selector.MatchLabels, hash)
 	rs := &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: r.deployment.Namespace, Name: r.deployment.Name + "-" + hash,
-			OwnerReferences: []metav1.OwnerReference{*ownerReference(r.deployment)}, Labels: template.Labels},
+		Namespace: r.deployment.Namespace, Name: r.deployment.Name + "-" + hash,
+		OwnerReferences: []metav1.OwnerReference{*ownerReference(r.deployment)}, Labels: template.Labels,
 		Spec: appsv1.ReplicaSetSpec{MinReadySeconds: r.deployment.Spec.MinReadySeconds, Selector: selector, Template: template},
 	}
 	count := r.newReplicaSetTargetSize(r.oldReplicaSets, 0)
@@ -452,7 +452,7 @@ func (r *rollout) cleanup(p *sim.Proc) error {
 	old := slices.DeleteFunc(slices.Clone(r.oldReplicaSets), func(rs *appsv1.ReplicaSet) bool { return rs.DeletionTimestamp != nil })
 	excess := len(old) - int(limit)
 	slices.SortStableFunc(old, func(a, b *appsv1.ReplicaSet) int { return int(revisionOf(a) - revisionOf(b)) })
-	for i := 0; i < excess; i++ {
+	for i := range excess {
 		rs := old[i]
 		if rs.Status.Replicas != 0 || *rs.Spec.Replicas != 0 || rs.Generation > rs.Status.ObservedGeneration {
 			continue

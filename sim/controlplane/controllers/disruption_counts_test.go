@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	"pgregory.net/rapid"
 
 	"ksim/sim/api"
@@ -26,7 +25,7 @@ func TestPDBPodCountsMatchAFullRecount(t *testing.T) {
 			})
 		}
 		counters := newPDBPodCounters(podsOf, isPodReady)
-		budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "web"}}
+		budget := &policyv1.PodDisruptionBudget{Namespace: "a", Name: "web"}
 		for range 60 {
 			switch rapid.IntRange(0, 12).Draw(t, "change of the PDB") {
 			case 0:
@@ -34,9 +33,9 @@ func TestPDBPodCountsMatchAFullRecount(t *testing.T) {
 			case 5:
 				counters.forget(api.KeyOf(budget))
 			}
-			pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: names.Draw(t, "namespace"),
-				Labels: rapid.MapOf(names, names).Draw(t, "labels")}}
-			pod.OwnerReferences = []metav1.OwnerReference{{Name: names.Draw(t, "owner"), Controller: ptr.To(rapid.Bool().Draw(t, "controls"))}}
+			pod := &corev1.Pod{Namespace: names.Draw(t, "namespace"),
+				Labels: rapid.MapOf(names, names).Draw(t, "labels")}
+			pod.OwnerReferences = []metav1.OwnerReference{{Name: names.Draw(t, "owner"), Controller: new(rapid.Bool().Draw(t, "controls"))}}
 			if rapid.Bool().Draw(t, "ready") {
 				setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
 			}

@@ -24,9 +24,9 @@ func (f *controllerFixture) addPDB(status policyv1.PodDisruptionBudgetStatus) {
 		f.server.Put(pod)
 	}
 	three := intstr.FromInt32(3)
-	f.server.Put(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web",
-		Generation: 1}, Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: &three,
-		Selector: &metav1.LabelSelector{MatchLabels: labels}}, Status: status})
+	f.server.Put(&policyv1.PodDisruptionBudget{Namespace: "default", Name: "web",
+		Generation: 1, Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: &three,
+			Selector: &metav1.LabelSelector{MatchLabels: labels}}, Status: status})
 }
 
 // pdbCounts returns the currentHealthy and disruptionsAllowed counts of the named PDB.
@@ -82,8 +82,8 @@ func TestPDBPercentagesReferToDesiredReplicas(t *testing.T) {
 		b.runNewPods(b.addNodes(1)...)
 		b.addReplicaSet("web", 7)
 		spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}
-		b.server.Put(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web",
-			Generation: 1}, Spec: spec})
+		b.server.Put(&policyv1.PodDisruptionBudget{Namespace: "default", Name: "web",
+			Generation: 1, Spec: spec})
 		b.start()
 		b.advanceTo(10 * time.Second)
 		require.Equal(t, [2]int32{7, 3}, b.pdbCounts("web"), "%+v", spec)

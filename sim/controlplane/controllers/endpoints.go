@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
@@ -86,7 +85,7 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 	}
 	current, exists := c.endpoints.Get(key)
 	if !exists {
-		current = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}}
+		current = &corev1.Endpoints{Namespace: key.Namespace, Name: key.Name}
 	} else if c.release.EndpointsDetectStaleCache && c.resourceVersionsByKey[key].overwritten == current.ResourceVersion {
 		return fmt.Errorf("endpoints informer cache is out of date, resource version %s already processed for endpoints %s",
 			current.ResourceVersion, key)
@@ -190,8 +189,8 @@ func (c *endpointsController) write(p *sim.Proc, service *corev1.Service, next *
 		return nil
 	}
 	c.kernel.SetCause(cause)
-	c.events.Record(controlplane.Event{Resource: api.Endpoints, Object: &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{
-		Namespace: service.Namespace, Name: service.Name}}, Type: corev1.EventTypeWarning, Reason: reason,
+	c.events.Record(controlplane.Event{Resource: api.Endpoints, Object: &corev1.Endpoints{
+		Namespace: service.Namespace, Name: service.Name}, Type: corev1.EventTypeWarning, Reason: reason,
 		Message: fmt.Sprintf(message, key, err), TraceEvent: sim.Event{Level: sim.LevelDetail}})
 	return err
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"ksim/sim/api"
@@ -18,7 +17,7 @@ import (
 )
 
 func (f *controllerFixture) addService(name string, selector map[string]string) *corev1.Service {
-	return f.server.Put(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+	return f.server.Put(&corev1.Service{Namespace: "default", Name: name,
 		Spec: corev1.ServiceSpec{Selector: selector, ClusterIP: "10.96.0.7", Ports: []corev1.ServicePort{{Port: 80,
 			Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(80)}}}}).(*corev1.Service)
 }
@@ -98,7 +97,7 @@ func TestManualEndpointsAreMirrored(t *testing.T) {
 		b := newFixture(t, 1, version)
 		b.addNodes(1)
 		b.addService("db", nil)
-		endpoints := b.server.Put(&corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db"},
+		endpoints := b.server.Put(&corev1.Endpoints{Namespace: "default", Name: "db",
 			Subsets: []corev1.EndpointSubset{{Addresses: []corev1.EndpointAddress{{IP: "192.0.2.7"}, {IP: "not an address"}},
 				Ports: []corev1.EndpointPort{{Port: 5432, Protocol: corev1.ProtocolTCP}}}}})
 		b.start()

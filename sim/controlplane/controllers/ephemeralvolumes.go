@@ -92,9 +92,9 @@ func (c *ephemeralVolumeController) createClaim(p *sim.Proc, pod *corev1.Pod, v 
 		return api.CheckClaimOwner(pod, claim)
 	}
 	template := v.Ephemeral.VolumeClaimTemplate.DeepCopy()
-	claim := &corev1.PersistentVolumeClaim{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace,
+	claim := &corev1.PersistentVolumeClaim{Spec: template.Spec, Namespace: pod.Namespace,
 		Name: name, Labels: template.Labels, Annotations: template.Annotations, OwnerReferences: []metav1.OwnerReference{
-			*metav1.NewControllerRef(pod, schema.GroupVersionKind{Version: "v1", Kind: "Pod"})}}}
+			*metav1.NewControllerRef(pod, schema.GroupVersionKind{Version: "v1", Kind: "Pod"})}}
 	if _, err := api.CreateObject(p, c.client, claim); err != nil {
 		return fmt.Errorf("create PVC %s: %w", name, err)
 	}

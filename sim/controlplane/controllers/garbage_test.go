@@ -93,8 +93,8 @@ func TestDependentsAreDeletedWithTheirOwners(t *testing.T) {
 	b := newFixture(t, 7, "v1.36")
 	nodes := b.addNodes(3)
 	b.addDeployment("web", 3, appsv1.RollingUpdateDeploymentStrategyType)
-	b.server.Put(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease", Name: "owned",
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: "n3", UID: "uid-n3"}}}})
+	b.server.Put(&coordinationv1.Lease{Namespace: "kube-node-lease", Name: "owned",
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: "n3", UID: "uid-n3"}}})
 	b.runNewPods(nodes...)
 	b.start()
 	b.advanceTo(20 * time.Second)

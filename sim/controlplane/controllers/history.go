@@ -164,10 +164,10 @@ func (h *revisionHistory) ensureLatestRevision(p *sim.Proc, owner api.Object, te
 		labels[key] = value
 	}
 	created, err := api.CreateObject(p, h.client, &appsv1.ControllerRevision{
-		ObjectMeta: metav1.ObjectMeta{Namespace: owner.GetNamespace(), Name: k.name, Labels: labels,
-			Annotations:     owner.GetAnnotations(), // includes the change-cause annotation
-			OwnerReferences: []metav1.OwnerReference{*ownerReference(owner)}},
-		Data: runtime.RawExtension{Raw: k.data}, Revision: newest + 1})
+		Namespace: owner.GetNamespace(), Name: k.name, Labels: labels,
+		Annotations:     owner.GetAnnotations(), // includes the change-cause annotation
+		OwnerReferences: []metav1.OwnerReference{*ownerReference(owner)},
+		Data:            runtime.RawExtension{Raw: k.data}, Revision: newest + 1})
 	if !api.IsAlreadyExists(err) {
 		return created, err
 	}

@@ -38,7 +38,7 @@ func TestNewTemplateWithTheSameGenerationGetsARevision(t *testing.T) {
 		b.start()
 		var workload api.Object
 		for i, image := range []string{"web:1", "web:2"} {
-			workload = b.server.Put(test.workload(corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: selector.MatchLabels},
+			workload = b.server.Put(test.workload(corev1.PodTemplateSpec{Labels: selector.MatchLabels,
 				Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: image}}}}))
 			b.advanceTo(time.Duration(i+1) * 30 * time.Second)
 		}

@@ -142,7 +142,7 @@ func (s *hpaSync) reconcile() {
 	s.setCondition(autoscalingv2.AbleToScale, true, "SucceededGetScale",
 		"the HPA controller was able to get the target's current scale")
 	if s.release.HPASyncsOnChange {
-		s.hpa.Status.ObservedGeneration = ptr.To(s.hpa.Generation)
+		s.hpa.Status.ObservedGeneration = new(s.hpa.Generation)
 	}
 	status, current := &s.hpa.Status, scale.Spec.Replicas
 	if status.DesiredReplicas != 0 && status.DesiredReplicas != current { // Somebody else has scaled the target.
@@ -173,7 +173,7 @@ func (s *hpaSync) reconcile() {
 				Message: fmt.Sprintf("the autoscaler scales %s from %d to %s: %s", scale.Name, current,
 					formatCountWithNoun(int(desired), "replica"), why)}})
 		history.changes = append(history.changes, timestampedReplicaCount{s.kernel.Now(), desired - current})
-		status.LastScaleTime = ptr.To(s.now())
+		status.LastScaleTime = new(s.now())
 	}
 	status.DesiredReplicas = desired
 }

@@ -148,7 +148,7 @@ func (rc *replicaCalculator) usageRatio(pods []podUsage) (*big.Rat, autoscalingv
 		return big.NewRat(average, max(rc.target.AverageValue.MilliValue(), 1)), now
 	}
 	percent := sum.used * 100 / max(sum.requested, 1)
-	now.AverageUtilization = ptr.To(int32(percent))
+	now.AverageUtilization = new(int32(percent))
 	return big.NewRat(percent, int64(ptr.Deref(rc.target.AverageUtilization, 1))), now
 }
 

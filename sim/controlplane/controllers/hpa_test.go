@@ -12,7 +12,6 @@ import (
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
@@ -74,7 +73,7 @@ func (c *contendedScaleClient) Do(p *sim.Proc, r *api.Request) (*api.Response, e
 	}
 	if r.Verb == api.Get {
 		c.reads++
-		return &api.Response{Object: &autoscalingv1.Scale{ObjectMeta: metav1.ObjectMeta{ResourceVersion: strconv.Itoa(c.reads)},
+		return &api.Response{Object: &autoscalingv1.Scale{ResourceVersion: strconv.Itoa(c.reads),
 			Spec: autoscalingv1.ScaleSpec{Replicas: c.replicas}}}, nil
 	}
 	if r.Object.GetResourceVersion() == "1" {
@@ -91,7 +90,7 @@ func TestHPARetriesAConflictSinceV134(t *testing.T) {
 	}{{"v1.33", 5}, {"v1.34", 3}} {
 		b := newFixture(t, 1, tt.version)
 		b.options.HPA = HPAOptions{SyncPeriod: 15 * time.Second, Workers: 1}
-		b.server.Put(&hpa{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"},
+		b.server.Put(&hpa{Namespace: "default", Name: "web",
 			Spec: autoscalingv2.HorizontalPodAutoscalerSpec{MaxReplicas: 3,
 				ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: "web"}}})
 		client := &contendedScaleClient{replicas: 5}

@@ -200,8 +200,7 @@ func (nm *namespaceController) updateConditions(p *sim.Proc, ns *corev1.Namespac
 	problems := map[corev1.NamespaceConditionType][2]string{}
 	if left.discoveryErr != nil {
 		message := left.discoveryErr.Error()
-		var incomplete *discovery.IncompleteError
-		if errors.As(left.discoveryErr, &incomplete) {
+		if incomplete, ok := errors.AsType[*discovery.IncompleteError](left.discoveryErr); ok {
 			message = fmt.Sprintf("Discovery failed for some groups, %d failing: %s", len(incomplete.Failures), message)
 		}
 		problems[corev1.NamespaceDeletionDiscoveryFailure] = [2]string{"DiscoveryFailed", message}

@@ -522,7 +522,7 @@ func (nc *nodeLifecycleController) missedHeartbeatCause(h *nodeHealth) sim.Event
 // recordNotReady records a NodeNotReady Event and a trace event with its cause.
 func (nc *nodeLifecycleController) recordNotReady(h *nodeHealth, current *corev1.NodeCondition) {
 	message := fmt.Sprintf("Node %s status is now: NodeNotReady", h.name)
-	trace := sim.Event{Level: sim.LevelSignificant, Object: nodeTraceName(h.name), Details: sim.Details{How: "Reported"}}
+	trace := sim.Event{Level: sim.LevelSignificant, Object: nodeTraceName(h.name), How: "Reported"}
 	if current.Status == corev1.ConditionUnknown {
 		trace.Cause = nc.missedHeartbeatCause(h)
 		trace.Since = h.lastHeartbeatEventID
@@ -582,7 +582,7 @@ func (nc *nodeLifecycleController) markPodsNotReady(p *sim.Proc, pods []*corev1.
 	if marked > 0 {
 		nc.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "PodsMarkedNotReady", Object: nodeTraceName(node),
 			Message: fmt.Sprintf("%s on %s no longer counted as ready; phase and containers still read Running",
-				formatCountWithNoun(marked, "pod"), node), Details: sim.Details{Count: int64(marked)}})
+				formatCountWithNoun(marked, "pod"), node), Count: int64(marked)})
 	}
 	return all
 }

@@ -48,8 +48,8 @@ func TestRecreatedNodeInheritsOldHealthRecord(t *testing.T) {
 	require.Len(t, b.traceEventsWithReason("RemovingNode"), 1)
 	stamp := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
 	add := func(name string) {
-		b.server.Put(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("new-" + name),
-			CreationTimestamp: stamp}})
+		b.server.Put(&corev1.Node{Name: name, UID: types.UID("new-" + name),
+			CreationTimestamp: stamp})
 	}
 	add("n1")
 	add("n9") // a node that the controller has never seen
@@ -93,7 +93,7 @@ func TestNodesExcludedFromDisruptionChecks(t *testing.T) {
 		{21, "k8s-master", nil, false}, {36, "worker-1", nil, false},
 	} {
 		nc := &nodeLifecycleController{manager: &manager{release: api.ReleaseOf(c.minor)}}
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: c.name, Labels: c.labels}}
+		node := &corev1.Node{Name: c.name, Labels: c.labels}
 		assert.Equal(t, c.want, nc.isExcludedFromDisruption(node), "%s in v1.%d", c.name, c.minor)
 	}
 }

@@ -103,7 +103,7 @@ func (nc *nodeLifecycleController) emitTaintChanges(e sim.Event, effect corev1.T
 	}
 	for _, key := range remove {
 		nc.scope.Emit(sim.Event{Level: e.Level, Object: e.Object, Cause: e.Cause, Reason: "TaintRemoved",
-			Message: fmt.Sprintf("taint %s:%s removed", key, effect), Details: sim.Details{Name: key + ":" + string(effect)}})
+			Message: fmt.Sprintf("taint %s:%s removed", key, effect), Name: key + ":" + string(effect)})
 	}
 }
 
@@ -173,7 +173,7 @@ func (nc *nodeLifecycleController) markNodeAsReachable(p *sim.Proc, node *corev1
 			return // the next pass retries
 		}
 		nc.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "TaintRemoved", Object: nodeTraceName(node.Name),
-			Message: "taint " + key + ":NoExecute removed", Details: sim.Details{How: why, Name: key + ":NoExecute"}})
+			Message: "taint " + key + ":NoExecute removed", How: why, Name: key + ":NoExecute"})
 	}
 	if h := nc.health[node.Name]; h != nil && h.zone != nil {
 		h.zone.queue.remove(node.Name)

@@ -288,7 +288,7 @@ func (nc *nodeLifecycleController) emitZoneState(z *zone, state zoneState) {
 	}
 	nc.scope.Emit(sim.Event{Level: level, Reason: "ZoneStateChanged", Object: "controller/node-lifecycle-controller",
 		Setting: "unhealthy-zone-threshold", Message: z.describeNotReady() + describeExcluded(z.excluded) + ": " + nc.describeEvictionsIn(z, state),
-		Details: sim.Details{How: string(state), Name: z.name(), Count: int64(z.notReady), Total: int64(z.ready + z.notReady)}})
+		How: string(state), Name: z.name(), Count: int64(z.notReady), Total: int64(z.ready + z.notReady)})
 }
 
 // describeEvictionsIn says what a state of the zone means for the eviction of pods from its lost nodes.

@@ -17,7 +17,7 @@ import (
 )
 
 func configMap(name string, uid types.UID, owners ...*corev1.ConfigMap) *corev1.ConfigMap {
-	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, UID: uid}}
+	cm := &corev1.ConfigMap{Namespace: "default", Name: name, UID: uid}
 	for _, owner := range owners {
 		cm.OwnerReferences = append(cm.OwnerReferences, metav1.OwnerReference{APIVersion: "v1", Kind: "ConfigMap",
 			Name: owner.Name, UID: owner.UID})

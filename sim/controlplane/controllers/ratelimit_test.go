@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
 	"ksim/sim/controlplane"
@@ -76,7 +75,7 @@ func TestEachControllerHasItsOwnRateLimit(t *testing.T) {
 	b.start()
 	b.advanceTo(5 * time.Second)
 	one := int32(1)
-	b.server.Put(&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db", Generation: 1},
+	b.server.Put(&appsv1.StatefulSet{Namespace: "default", Name: "db", Generation: 1,
 		Spec: appsv1.StatefulSetSpec{Replicas: &one}})
 	b.advanceTo(5500 * time.Millisecond)
 	assert.NotNil(t, b.pod("db-0"))

@@ -46,7 +46,7 @@ func TestRelistRevivesDroppedKeys(t *testing.T) {
 		func(d *appsv1.Deployment) { d.Spec.ProgressDeadlineSeconds = nil })
 	b.addService("web", map[string]string{"app": "web"})
 	b.addService("db", nil)
-	b.server.Put(&corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db"},
+	b.server.Put(&corev1.Endpoints{Namespace: "default", Name: "db",
 		Subsets: []corev1.EndpointSubset{{Addresses: []corev1.EndpointAddress{{IP: "192.0.2.7"}}}}})
 	b.failRequests(func(r *api.Request) bool {
 		return r.Verb == api.Create && slices.Contains([]*api.Resource{api.ReplicaSets, api.Endpoints, api.EndpointSlices}, r.Resource)
@@ -76,7 +76,7 @@ func TestJobBackoffByRelease(t *testing.T) {
 	} {
 		b := newFixture(t, 1, tt.version)
 		labels := map[string]string{"job": "task"}
-		b.server.Put(&batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "task", Generation: 1},
+		b.server.Put(&batchv1.Job{Namespace: "default", Name: "task", Generation: 1,
 			Spec: batchv1.JobSpec{Parallelism: ptr.To[int32](1), BackoffLimit: ptr.To[int32](6),
 				Selector: &metav1.LabelSelector{MatchLabels: labels},
 				Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})

@@ -205,8 +205,8 @@ func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 		pod.Spec.Volumes = append(slices.DeleteFunc(pod.Spec.Volumes,
 			func(v corev1.Volume) bool { return v.Name == claim.Name }),
 			corev1.Volume{Name: claim.Name,
-				VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{
-					ClaimName: claim.Name + "-" + pod.Name}}})
+				PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{
+					ClaimName: claim.Name + "-" + pod.Name}})
 	}
 	if err := s.checkClaimsAreCurrent(pod.Name); err != nil {
 		return nil, err

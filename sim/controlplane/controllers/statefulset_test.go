@@ -18,7 +18,7 @@ import (
 func newStatefulSetFixture(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *controllerFixture {
 	b := newFixture(t, 1, "v1.36")
 	labels, replicas := map[string]string{"app": "db"}, int32(3)
-	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db", Generation: 1},
+	set := &appsv1.StatefulSet{Namespace: "default", Name: "db", Generation: 1,
 		Spec: appsv1.StatefulSetSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 			UpdateStrategy: appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels},

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -223,7 +222,7 @@ func (tc *taintEvictionController) scheduleEviction(e evictionInfo, createdAt si
 	tc.kernel.SetCause(e.taintEvent)
 	tc.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "EvictionScheduled", Related: nodeTraceName(e.node),
 		Object: api.TraceNameForResource(api.Pods, key.Namespace, key.Name), Wait: wait, Setting: TolerationSetting,
-		Details: sim.Details{Name: e.taintKey}})
+		Name: e.taintKey})
 	work.timer = tc.scope.After(wait, TolerationSetting, fire)
 	tc.reportTimer(TolerationSetting, api.Pods, key, tc.kernel.Now(), wait)
 }
@@ -250,7 +249,7 @@ func (tc *taintEvictionController) cancel(pod *corev1.Pod) {
 // podRefWithoutUID returns a pod with only its namespace and name, which is how this controller's Events refer to pods.
 // As a result, kubectl describe does not show them.
 func podRefWithoutUID(pod *corev1.Pod) *corev1.Pod {
-	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}
+	return &corev1.Pod{Namespace: pod.Namespace, Name: pod.Name}
 }
 
 // deletePod marks the pod as disrupted and deletes it with its normal grace period. It ignores PodDisruptionBudgets.
@@ -260,14 +259,14 @@ func (tc *taintEvictionController) deletePod(p *sim.Proc, e evictionInfo) (delet
 	}
 	key := api.KeyOf(e.pod)
 	message := fmt.Sprintf("Marking for deletion Pod %s", key)
-	trace := sim.Event{Level: sim.LevelSignificant, Related: nodeTraceName(e.node), Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
+	trace := sim.Event{Level: sim.LevelSignificant, Related: nodeTraceName(e.node), Cause: e.taintEvent, Name: e.taintKey}
 	if e.toleratedFor > 0 {
 		trace.Since = e.taintEvent
 		trace.Wait = e.toleratedFor
 		trace.Setting = TolerationSetting
 	}
 	if pod, ok := tc.pods.Get(key); ok && pod.DeletionTimestamp != nil { // the pod is already being deleted
-		trace = sim.Event{Level: sim.LevelDetail, Related: trace.Related, Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
+		trace = sim.Event{Level: sim.LevelDetail, Related: trace.Related, Cause: e.taintEvent, Name: e.taintKey}
 	}
 	id := tc.events.Record(controlplane.Event{Resource: api.Pods, Object: podRefWithoutUID(e.pod), Reason: "TaintManagerEviction",
 		Message: message, TraceEvent: trace})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -123,7 +122,7 @@ func isNodeReady(node *corev1.Node) bool {
 
 // nodeReference returns a Node with only a name and UID, for use in Events. node may be nil if it has been deleted.
 func nodeReference(name string, node *corev1.Node) *corev1.Node {
-	ref := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	ref := &corev1.Node{Name: name}
 	if node != nil {
 		ref.UID = node.UID
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -85,9 +84,9 @@ func tokenSecretPrefix(account *corev1.ServiceAccount) string {
 
 // createSecret creates a Secret with a token signed with key, and adds it to the account, which it modifies.
 func (c *legacyTokensController) createSecret(p *sim.Proc, account *corev1.ServiceAccount, key hardware.KeyID) error {
-	secret := &corev1.Secret{Type: corev1.SecretTypeServiceAccountToken, ObjectMeta: metav1.ObjectMeta{Namespace: account.Namespace,
+	secret := &corev1.Secret{Type: corev1.SecretTypeServiceAccountToken, Namespace: account.Namespace,
 		Name:        tokenSecretPrefix(account) + api.RandomString(5, c.scope.Rand("token secrets")),
-		Annotations: map[string]string{corev1.ServiceAccountNameKey: account.Name}}}
+		Annotations: map[string]string{corev1.ServiceAccountNameKey: account.Name}}
 	c.addToken(secret, account, key)
 	if _, err := api.CreateObject(p, c.client, secret); err != nil {
 		return err

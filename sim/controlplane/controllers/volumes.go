@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
@@ -397,8 +396,8 @@ func (c *volumeController) classOf(claim *corev1.PersistentVolumeClaim) *storage
 func (c *volumeController) provision(p *sim.Proc, claim *corev1.PersistentVolumeClaim,
 	class *storagev1.StorageClass) (*corev1.PersistentVolume, error) {
 	name := "pvc-" + string(claim.UID)
-	v := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{
-		api.ProvisionedByAnnotation: class.Provisioner}}, Spec: corev1.PersistentVolumeSpec{AccessModes: claim.Spec.AccessModes,
+	v := &corev1.PersistentVolume{Name: name, Annotations: map[string]string{
+		api.ProvisionedByAnnotation: class.Provisioner}, Spec: corev1.PersistentVolumeSpec{AccessModes: claim.Spec.AccessModes,
 		Capacity:         corev1.ResourceList{corev1.ResourceStorage: claim.Spec.Resources.Requests[corev1.ResourceStorage]},
 		StorageClassName: class.Name, VolumeMode: claim.Spec.VolumeMode, ClaimRef: api.ClaimReference(claim),
 		PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete,

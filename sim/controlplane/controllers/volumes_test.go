@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
 )
@@ -18,7 +17,7 @@ import (
 // newVolumeFixture starts the controllers with the StorageClass standard.
 func newVolumeFixture(t *testing.T, provisioner string) *controllerFixture {
 	b := newFixture(t, 1, "v1.36")
-	b.server.Put(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "standard"}, Provisioner: provisioner})
+	b.server.Put(&storagev1.StorageClass{Name: "standard", Provisioner: provisioner})
 	b.start()
 	b.letControllersReact()
 	return b
@@ -26,13 +25,13 @@ func newVolumeFixture(t *testing.T, provisioner string) *controllerFixture {
 
 // addClaim creates the claim data.
 func (f *controllerFixture) addClaim() *corev1.PersistentVolumeClaim {
-	return f.server.Put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"},
+	return f.server.Put(&corev1.PersistentVolumeClaim{Namespace: "default", Name: "data",
 		Spec: corev1.PersistentVolumeClaimSpec{StorageClassName: new("standard")}}).(*corev1.PersistentVolumeClaim)
 }
 
 // addVolume creates or overwrites the volume disk.
 func (f *controllerFixture) addVolume(claimRef *corev1.ObjectReference) {
-	f.server.Put(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"},
+	f.server.Put(&corev1.PersistentVolume{Name: "disk",
 		Spec:   corev1.PersistentVolumeSpec{StorageClassName: "standard", ClaimRef: claimRef},
 		Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeAvailable}})
 }

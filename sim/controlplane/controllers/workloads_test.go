@@ -99,7 +99,7 @@ func TestPodDeletionOrder(t *testing.T) {
 }
 
 func newTestPod(name, node string, phase corev1.PodPhase) *corev1.Pod {
-	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+	return &corev1.Pod{Namespace: "default", Name: name,
 		Spec:   corev1.PodSpec{NodeName: node},
 		Status: corev1.PodStatus{Phase: phase}}
 }
@@ -107,7 +107,7 @@ func newTestPod(name, node string, phase corev1.PodPhase) *corev1.Pod {
 func (f *controllerFixture) addDeployment(name string, replicas int32, strategy appsv1.DeploymentStrategyType) *appsv1.Deployment {
 	labels := map[string]string{"app": name}
 	deadline := int32(600)
-	return f.server.Put(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
+	return f.server.Put(&appsv1.Deployment{Namespace: "default", Name: name, Generation: 1,
 		Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 			ProgressDeadlineSeconds: &deadline, Strategy: appsv1.DeploymentStrategy{Type: strategy},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels},
@@ -222,9 +222,9 @@ func TestProportionalScaling(t *testing.T) {
 		Strategy: appsv1.DeploymentStrategy{
 			Type: appsv1.RollingUpdateDeploymentStrategyType}}}}
 	set := func(name string, n int32) *appsv1.ReplicaSet {
-		return &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: name,
-			Annotations: map[string]string{maxReplicasAnnotation: "13"}},
-			Spec: appsv1.ReplicaSetSpec{Replicas: &n}}
+		return &appsv1.ReplicaSet{Name: name,
+			Annotations: map[string]string{maxReplicasAnnotation: "13"},
+			Spec:        appsv1.ReplicaSetSpec{Replicas: &n}}
 	}
 	sets := []*appsv1.ReplicaSet{set("new", 5), set("old", 8)}
 	sizes := r.proportionalSizes(sets, 12)
@@ -234,7 +234,7 @@ func TestProportionalScaling(t *testing.T) {
 
 func (f *controllerFixture) addDaemonSet() {
 	labels := map[string]string{"app": "agent"}
-	f.server.Put(&appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "agent", Generation: 1},
+	f.server.Put(&appsv1.DaemonSet{Namespace: "default", Name: "agent", Generation: 1,
 		Spec: appsv1.DaemonSetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})
 }
@@ -269,7 +269,7 @@ func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
 	b := newFixture(t, 10, "v1.36")
 	nodes := b.addNodes(4)
 	labels, replicas := map[string]string{"app": "db"}, int32(3)
-	b.server.Put(&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db", Generation: 1},
+	b.server.Put(&appsv1.StatefulSet{Namespace: "default", Name: "db", Generation: 1,
 		Spec: appsv1.StatefulSetSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})
 	b.runNewPods(nodes...)
@@ -297,11 +297,11 @@ func TestLostNodeUpdatesEndpointSliceAndPDB(t *testing.T) {
 	nodes := b.addNodes(4)
 	b.addReplicaSet("web", 4)
 	two := intstr.FromInt32(3)
-	b.server.Put(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web",
-		Generation: 1},
+	b.server.Put(&policyv1.PodDisruptionBudget{Namespace: "default", Name: "web",
+		Generation: 1,
 		Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: &two,
 			Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}})
-	b.server.Put(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: types.UID("svc")},
+	b.server.Put(&corev1.Service{Namespace: "default", Name: "web", UID: types.UID("svc"),
 		Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "web"}, Ports: []corev1.ServicePort{{Port: 80,
 			Protocol: corev1.ProtocolTCP}}}})
 	b.runNewPods(nodes...)
@@ -341,7 +341,7 @@ func TestJobRetriesFailedPodsWithBackoff(t *testing.T) {
 	one := int32(1)
 	limit := int32(3)
 	labels := map[string]string{"job": "task"}
-	b.server.Put(&batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "task", Generation: 1},
+	b.server.Put(&batchv1.Job{Namespace: "default", Name: "task", Generation: 1,
 		Spec: batchv1.JobSpec{Parallelism: &one, Completions: &one, BackoffLimit: &limit,
 			Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})
@@ -378,7 +378,7 @@ func TestJobFailsAtItsDeadline(t *testing.T) {
 	b := newFixture(t, 12, "v1.36")
 	b.runNewPods(b.addNodes(1)...)
 	thirty, labels := int64(30), map[string]string{"job": "task"}
-	b.server.Put(&batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "task", Generation: 1},
+	b.server.Put(&batchv1.Job{Namespace: "default", Name: "task", Generation: 1,
 		Spec: batchv1.JobSpec{ActiveDeadlineSeconds: &thirty, Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})
 	b.start()
@@ -394,7 +394,7 @@ func TestJobFailsAtItsDeadline(t *testing.T) {
 func TestNamespaceIsEmptiedBeforeFinalization(t *testing.T) {
 	b := newFixture(t, 13, "v1.36")
 	nodes := b.addNodes(2)
-	b.server.Put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default"},
+	b.server.Put(&corev1.Namespace{Name: "default",
 		Spec: corev1.NamespaceSpec{Finalizers: []corev1.FinalizerName{corev1.FinalizerKubernetes}}})
 	b.addReplicaSet("web", 2)
 	b.runNewPods(nodes...)
@@ -449,7 +449,7 @@ func TestPodCounterChecksEachPodsLabels(t *testing.T) {
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: more}}}}
 	tally := incrementalPodCounter{replicaSet: rs}
 	for _, labels := range []map[string]string{more, more, own, nil, {"app": "db"}, nil, more} {
-		tally.add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: labels}}, 1)
+		tally.add(&corev1.Pod{Labels: labels}, 1)
 	}
 	assert.Equal(t, replicaSetPodCounts{active: 4, fullyLabeled: 3}, tally.replicaSetPodCounts)
 	assert.Equal(t, 3, tally.selectorMismatchCount)

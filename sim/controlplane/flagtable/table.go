@@ -121,7 +121,7 @@ func DescribeEffectOnRealCluster(program, name string) string {
 	effect, longest := "a real "+program+" acts on it", 0
 	for line := range strings.Lines(effectsText) {
 		prefixes, text, isRow := strings.Cut(line, " | ")
-		for _, prefix := range strings.Fields(prefixes) {
+		for prefix := range strings.FieldsSeq(prefixes) {
 			if isRow && len(prefix) > longest && (strings.HasPrefix(name+"$", prefix) || prefix == program+":"+name) {
 				effect, longest = "on a real cluster it "+strings.TrimSpace(text), len(prefix)
 			}

@@ -25,7 +25,7 @@ func BenchmarkSchedule(b *testing.B) {
 			w := newFixture(b, 1, 36)
 			yes := true
 			for i := range 50 {
-				rs := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("app-%d", i)}}
+				rs := &appsv1.ReplicaSet{Namespace: "default", Name: fmt.Sprintf("app-%d", i)}
 				rs.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": rs.Name}}
 				w.putObject(rs)
 			}
@@ -68,7 +68,7 @@ func BenchmarkFullCluster(b *testing.B) {
 		name := fmt.Sprint("app-", i)
 		labels := map[string]string{"app": name}
 		w.putObject(makeNode(fmt.Sprint("worker-", i), "a"))
-		w.putObject(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+		w.putObject(&policyv1.PodDisruptionBudget{Namespace: "default", Name: name,
 			Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
 			Status: policyv1.PodDisruptionBudgetStatus{DisruptionsAllowed: 1}})
 		for j := range podsPerNode {

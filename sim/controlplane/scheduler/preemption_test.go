@@ -98,7 +98,7 @@ func TestPreemptionNever(t *testing.T) {
 // Preemption picks a node by PDB violations, then by victim priorities, then by the number of victims, then by their
 // start time.
 func TestPreemptionChoosesTheNode(t *testing.T) {
-	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "guard"}}
+	budget := &policyv1.PodDisruptionBudget{Namespace: "default", Name: "guard"}
 	budget.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "guarded"}}
 	guarded := func(p *corev1.Pod) { p.Labels = map[string]string{"app": "guarded"} }
 	started := func(minute int) func(*corev1.Pod) {
@@ -147,7 +147,7 @@ func TestPreemptionChoosesTheNode(t *testing.T) {
 
 // Up to v1.31, a victim whose PDB is violated determines its node's rank, even if other victims have a higher priority.
 func TestPDBViolatingVictimRanksNodeUpToV131(t *testing.T) {
-	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "guard"}}
+	budget := &policyv1.PodDisruptionBudget{Namespace: "default", Name: "guard"}
 	budget.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "guarded"}}
 	guarded := func(p *corev1.Pod) { p.Labels = map[string]string{"app": "guarded"} }
 	// any order: each release runs in its own simulation

@@ -118,8 +118,8 @@ func (r *eventRecorder) recordToSink(e *podEvent) {
 
 func (r *eventRecorder) newEvent(e *podEvent, now time.Time) *corev1.Event {
 	event := &corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{Namespace: e.pod.Namespace,
-			Name: e.pod.Name + "." + strconv.FormatInt(now.UnixNano(), 16)},
+		Namespace: e.pod.Namespace,
+		Name:      e.pod.Name + "." + strconv.FormatInt(now.UnixNano(), 16),
 		EventTime: metav1.NewMicroTime(now), InvolvedObject: podReference(e.pod),
 		Type: e.eventType, Reason: e.reason, Action: e.action, Message: e.note,
 		ReportingController: defaultSchedulerName, ReportingInstance: r.reportingInstance,

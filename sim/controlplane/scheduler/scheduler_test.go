@@ -95,8 +95,8 @@ func newFixtureWithOptions(t testing.TB, seed uint64, options Options, minor int
 		w.sched.Start(p)
 		w.sched.Run(p)
 	})
-	w.putObject(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default",
-		Labels: map[string]string{"kubernetes.io/metadata.name": "default"}}})
+	w.putObject(&corev1.Namespace{Name: "default",
+		Labels: map[string]string{"kubernetes.io/metadata.name": "default"}})
 	return w
 }
 
@@ -115,8 +115,8 @@ func (f *fixture) runFor(d time.Duration) {
 
 // makeNode returns a node with 4 cores, 8 GiB of memory and room for 110 pods.
 func makeNode(name, zone string, change ...func(*corev1.Node)) *corev1.Node {
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{
-		corev1.LabelHostname: name, corev1.LabelTopologyZone: zone}}}
+	n := &corev1.Node{Name: name, Labels: map[string]string{
+		corev1.LabelHostname: name, corev1.LabelTopologyZone: zone}}
 	n.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"),
 		corev1.ResourceMemory: resource.MustParse("8Gi"), corev1.ResourcePods: resource.MustParse("110")}
 	for _, fn := range change {
@@ -137,8 +137,8 @@ func markCordoned(n *corev1.Node) { n.Spec.Unschedulable = true }
 
 // makePod returns a pod with the label app=web that requests milliCPU.
 func makePod(name string, milliCPU int64, change ...func(*corev1.Pod)) *corev1.Pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name,
-		Labels: map[string]string{"app": "web"}}}
+	p := &corev1.Pod{Namespace: "default", Name: name,
+		Labels: map[string]string{"app": "web"}}
 	c := corev1.Container{Name: "c", Image: "nginx:1.28"}
 	if milliCPU > 0 {
 		c.Resources.Requests = corev1.ResourceList{
@@ -266,7 +266,7 @@ func TestReplicasSpreadOverNodes(t *testing.T) {
 	for seed := range uint64(20) {
 		w := newFixture(t, seed, 36)
 		w.addReferenceClusterNodes()
-		service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
+		service := &corev1.Service{Namespace: "default", Name: "web"}
 		service.Spec.Selector = map[string]string{"app": "web"}
 		w.putObject(service)
 		w.runFor(time.Second)
@@ -287,7 +287,7 @@ func TestReplicasSpreadOverNodes(t *testing.T) {
 func TestReplacementGoesToNodeWithFewestReplicas(t *testing.T) {
 	w := newFixture(t, 3, 36)
 	w.addReferenceClusterNodes()
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
+	service := &corev1.Service{Namespace: "default", Name: "web"}
 	service.Spec.Selector = map[string]string{"app": "web"}
 	w.putObject(service)
 	for i, n := range []string{"worker-1", "worker-2", "worker-4"} {

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
@@ -19,20 +18,20 @@ import (
 func newClaimFixture(t *testing.T, minor int) (*fixture, *corev1.PersistentVolumeClaim) {
 	w := newFixture(t, 1, minor)
 	w.putObject(makeNode("worker-1", "a"))
-	w.putObject(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "slow"}, Provisioner: "example.com/slow",
+	w.putObject(&storagev1.StorageClass{Name: "slow", Provisioner: "example.com/slow",
 		VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)})
-	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"}}
-	claim.Spec.StorageClassName = ptr.To("slow")
+	claim := &corev1.PersistentVolumeClaim{Namespace: "default", Name: "data"}
+	claim.Spec.StorageClassName = new("slow")
 	return w, claim
 }
 
 func withDataClaim(p *corev1.Pod) {
-	p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{
-		PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+	p.Spec.Volumes = []corev1.Volume{{Name: "data",
+		PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}
 }
 
 func makeVolume() *corev1.PersistentVolume {
-	return &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-1"}, Spec: corev1.PersistentVolumeSpec{StorageClassName: "slow"},
+	return &corev1.PersistentVolume{Name: "pv-1", Spec: corev1.PersistentVolumeSpec{StorageClassName: "slow"},
 		Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeAvailable}}
 }
 

@@ -195,13 +195,13 @@ func TestUnboundClaimKeepsAPodPending(t *testing.T) {
 	w := newFixture(t, 1, 36)
 	w.addReferenceClusterNodes()
 	w.putObject(makePod("db-0", 100, func(p *corev1.Pod) {
-		p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{
-			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-db-0"}}}}
+		p.Spec.Volumes = []corev1.Volume{{Name: "data",
+			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-db-0"}}}
 	}))
 	w.runFor(time.Second)
 	assert.Equal(t, `0/5 nodes are available: persistentvolumeclaim "data-db-0" not found. no new claims to deallocate, `+
 		`preemption: 0/5 nodes are available: 5 Preemption is not helpful for scheduling.`, w.scheduledMessage("db-0"))
-	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data-db-0"}}
+	claim := &corev1.PersistentVolumeClaim{Namespace: "default", Name: "data-db-0"}
 	w.putObject(claim)
 	w.runFor(12 * time.Second)
 	assert.Contains(t, w.scheduledMessage("db-0"), "0/5 nodes are available: pod has unbound immediate PersistentVolumeClaims.")

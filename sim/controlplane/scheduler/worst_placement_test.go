@@ -29,7 +29,7 @@ func newPlacementFixture(t *testing.T, seed uint64, placement *WorstPlacement) *
 
 // deploy creates a ReplicaSet and its pods, and returns their nodes, sorted.
 func (f *fixture) deploy(name string, replicas int, milliCPU int64, change ...func(*corev1.Pod)) []string {
-	set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+	set := &appsv1.ReplicaSet{Namespace: "default", Name: name,
 		Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": name}}}}
 	f.putObject(set)
 	f.runFor(time.Second)

@@ -155,7 +155,7 @@ func (e *httpExchange) encode(obj runtime.Object) ([]byte, error) {
 
 // encodeProtobufEnvelope wraps a protobuf message in the Kubernetes envelope that identifies its kind.
 func encodeProtobufEnvelope(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
-	envelope := runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: kind.APIVersion, Kind: kind.Kind}, Raw: raw}
+	envelope := runtime.Unknown{APIVersion: kind.APIVersion, Kind: kind.Kind, Raw: raw}
 	data, err := envelope.Marshal()
 	return append([]byte(protobufMagic), data...), err
 }

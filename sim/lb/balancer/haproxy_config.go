@@ -55,7 +55,7 @@ func newHAProxyParser(notice func(what, realEffect string), resolves func(host s
 
 // builtInDefaults returns HAProxy's defaults: retries 3, inter 2s, fall 3, rise 2.
 func builtInDefaults() proxySection {
-	return proxySection{Config: Config{Retries: 3},
+	return proxySection{Retries: 3,
 		defaultServer: serverLine{healthCheck: healthCheck{interval: 2 * time.Second, fall: 3, rise: 2}, verifiesCertificate: true}}
 }
 

@@ -302,7 +302,7 @@ func (s *server) setHealth(err error, setting string) {
 	e := sim.Event{Level: sim.LevelSignificant, Reason: "ServerDown", Object: s.traceName(), Setting: setting,
 		Message: fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; %d of %d servers are left for new connections",
 			s.name, err, left, len(b.servers)),
-		Details: sim.Details{How: b.failureDetectionMethod, Count: int64(left), Total: int64(len(b.servers))}}
+		How: b.failureDetectionMethod, Count: int64(left), Total: int64(len(b.servers))}
 	if b.config.LoopbackOnly {
 		e.Name = "proxies"
 	}

@@ -77,8 +77,8 @@ func (c *Config) Manifest() []byte {
 		env = append(env, corev1.EnvVar{Name: "lb_enable", Value: "true"}, corev1.EnvVar{Name: "lb_port", Value: port},
 			corev1.EnvVar{Name: "lb_fwdmethod", Value: "masquerade"})
 	}
-	text, err := api.MarshalYAML(&corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{Name: ProgramName, Namespace: metav1.NamespaceSystem},
+	text, err := api.MarshalYAML(&corev1.Pod{APIVersion: "v1", Kind: "Pod",
+		Name: ProgramName, Namespace: metav1.NamespaceSystem,
 		Spec: corev1.PodSpec{HostNetwork: true,
 			HostAliases: []corev1.HostAlias{{IP: "127.0.0.1", Hostnames: []string{localAPIHost}}},
 			Containers: []corev1.Container{{Name: ProgramName, Image: containerImage, ImagePullPolicy: corev1.PullIfNotPresent,
@@ -87,7 +87,7 @@ func (c *Config) Manifest() []byte {
 					Add: []corev1.Capability{"NET_ADMIN", "NET_RAW"}, Drop: []corev1.Capability{"ALL"}}},
 				VolumeMounts: []corev1.VolumeMount{{Name: "kubeconfig", MountPath: KubeconfigPath}}}},
 			Volumes: []corev1.Volume{{Name: "kubeconfig",
-				VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: KubeconfigPath}}}}}})
+				HostPath: &corev1.HostPathVolumeSource{Path: KubeconfigPath}}}}})
 	sim.Assert(err == nil, "a pod has a form in YAML: %v", err)
 	return text
 }

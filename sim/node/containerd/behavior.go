@@ -48,7 +48,7 @@ type ContainerBehavior struct {
 func ParseBehavior(text string) (ContainerBehavior, error) {
 	var b ContainerBehavior
 	seen := map[string]bool{}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		key, value, ok := strings.Cut(word, "=")
 		if !ok {
 			return b, fmt.Errorf("%q: want key=value, with the keys %s", word, behaviorAnnotationKeys)

@@ -61,7 +61,7 @@ func (c *Container) startDependencyChecks() {
 	c.failedDependency = "not yet connected to " + c.Behavior.Needs[0].Address
 	process := c.runtime.machine.StartPeriodicCheckProcess(c.Name, func(p *hardware.Process) {
 		p.Go("needs", func(proc *sim.Proc) {
-			call := &program.Call{Env: c.Environment(), Proc: proc, Streams: program.Streams{Stdout: io.Discard, Stderr: io.Discard}}
+			call := &program.Call{Env: c.Environment(), Proc: proc, Stdout: io.Discard, Stderr: io.Discard}
 			call.Env.IsPeriodicCheck = true
 			for {
 				c.checkDependencies(call)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -77,7 +76,7 @@ func secondsToDuration(n int64) time.Duration { return time.Duration(n) * time.S
 // testPod returns a pod bound to the test node. It has one container, c, with the given command and behavior
 // annotation.
 func testPod(name, command, behavior string) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+	pod := &corev1.Pod{Namespace: "default", Name: name,
 		Spec: corev1.PodSpec{NodeName: testNode, RestartPolicy: corev1.RestartPolicyAlways,
 			Volumes: []corev1.Volume{{Name: "kube-api-access"}},
 			Containers: []corev1.Container{{Name: "c", Image: "registry.local/app:1",

@@ -259,7 +259,7 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 		c.memoryManagerPolicy = flags.Value("memory-manager-policy")
 	}
 	c.labels = map[string]string{}
-	for _, pair := range strings.Split(strings.Join(c.nodeLabelsFlag, ","), ",") {
+	for pair := range strings.SplitSeq(strings.Join(c.nodeLabelsFlag, ","), ",") {
 		if key, value, _ := strings.Cut(pair, "="); key != "" {
 			c.labels[strings.TrimSpace(key)] = strings.TrimSpace(value)
 		}

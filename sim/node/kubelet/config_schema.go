@@ -85,7 +85,7 @@ var configSchema = &controlplane.ConfigSchema{
 // parseKeyValueWords parses words of the form KEY=VALUE.
 func parseKeyValueWords(text string) map[string]string {
 	all := map[string]string{}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(word, "=")
 		all[key] = value
 	}

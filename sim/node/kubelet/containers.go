@@ -347,7 +347,7 @@ func (kl *Kubelet) checkCrashLoopBackoff(pod *corev1.Pod, spec *corev1.Container
 	if kl.restartBackoff.remaining(key, last.FinishedSimTime, last.FinishedSimTime.Add(sinceExit)) > 0 {
 		wait := kl.restartBackoff.delay(key)
 		kl.kernel.SetCause(last.ExitTraceEvent) // the cause of the backoff is the container's exit, not the probe or timer that triggered this sync
-		trace := sim.Event{Level: sim.LevelDetail, Wait: wait, Details: sim.Details{How: "CrashLoop", Name: spec.Name},
+		trace := sim.Event{Level: sim.LevelDetail, Wait: wait, How: "CrashLoop", Name: spec.Name,
 			Message: fmt.Sprintf("waits %s since the exit before it starts container %s again", wait, spec.Name)}
 		kl.kernel.SetCause(kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
 			fmt.Sprintf("Back-off restarting failed container %s in pod %s", spec.Name, formatPod(pod)), trace))

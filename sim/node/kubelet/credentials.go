@@ -37,8 +37,7 @@ func (c *config) loadServingCredentials(p *hardware.Process) (*controlplane.Secu
 	}
 	if c.clientCAFile != "" {
 		if _, err := serving.ClientCA.Load(p); err != nil {
-			var unreadable *fs.PathError
-			if !errors.As(err, &unreadable) {
+			if _, ok := errors.AsType[*fs.PathError](err); !ok {
 				err = fmt.Errorf("error creating pool from %s: %w", c.clientCAFile, err)
 			}
 			return nil, fmt.Errorf("failed to construct kubelet dependencies: unable to load client CA file %s: %w", c.clientCAFile, err)

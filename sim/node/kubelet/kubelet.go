@@ -331,7 +331,7 @@ func (kl *Kubelet) recordContainerEvent(c containerRef, kind, reason, message st
 func (kl *Kubelet) recordNodeEvent(kind, reason, message string, trace sim.Event) sim.EventID {
 	node := kl.nodeStatus.nodeFromCache()
 	if node == nil {
-		node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: kl.config.nodeName, UID: types.UID(kl.config.nodeName)}}
+		node = &corev1.Node{Name: kl.config.nodeName, UID: types.UID(kl.config.nodeName)}
 	}
 	return kl.events.Record(controlplane.Event{Resource: api.Nodes, Object: node, Type: kind, Reason: reason,
 		Message:    message,

@@ -110,7 +110,7 @@ func (n *nodeStatusUpdater) computeStatus(current *corev1.Node, problem string) 
 // recordReadyChange records a change of the node's Ready condition. was is the previous status, after is how long that status lasted, and
 // seen is the trace event of the Node write from which the kubelet read it.
 func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, was corev1.ConditionStatus, after time.Duration, seen sim.EventID) {
-	event := sim.Event{Level: sim.LevelSignificant, Message: ready.Message, Details: sim.Details{How: "Reported"}}
+	event := sim.Event{Level: sim.LevelSignificant, Message: ready.Message, How: "Reported"}
 	reason := "NodeReady"
 	if ready.Status != corev1.ConditionTrue {
 		reason = "NodeNotReady"

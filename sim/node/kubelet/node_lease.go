@@ -212,9 +212,9 @@ func (c *leaseController) createForNode(node *corev1.Node) {
 	seconds := int32(c.kubelet.config.leaseDuration / time.Second)
 	renewed := metav1.NewMicroTime(c.kubelet.machine.Clock().Now().Truncate(time.Microsecond))
 	lease := &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Name: node.Name, Namespace: nodeLeaseNamespace,
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}}},
-		Spec: coordinationv1.LeaseSpec{HolderIdentity: &node.Name, LeaseDurationSeconds: &seconds, RenewTime: &renewed},
+		Name: node.Name, Namespace: nodeLeaseNamespace,
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}},
+		Spec:            coordinationv1.LeaseSpec{HolderIdentity: &node.Name, LeaseDurationSeconds: &seconds, RenewTime: &renewed},
 	}
 	c.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Create, Resource: api.Leases, Namespace: nodeLeaseNamespace,
 		Name: lease.Name, Object: lease, Timeout: c.timeout}, func(answer *api.Response, err error) {

@@ -452,11 +452,11 @@ func (n *nodeStatusUpdater) initialNode() *corev1.Node {
 	for key, value := range n.kubelet.config.labels { // any order: the entries are copied into another map
 		labels[key] = value
 	}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels,
+	node := &corev1.Node{Name: name, Labels: labels,
 		Annotations: map[string]string{"volumes.kubernetes.io/controller-managed-attach-detach": "true",
 			// In a real cluster, the TTL controller adds this annotation, and raises its value in clusters of more than 100 nodes
 			// (pkg/controller/ttl). Nothing in ksim reads it.
-			corev1.ObjectTTLAnnotationKey: "0"}},
+			corev1.ObjectTTLAnnotationKey: "0"},
 		// Here the pod CIDR comes from the machine. In a real cluster that allocates node CIDRs, a controller writes it.
 		Spec: corev1.NodeSpec{PodCIDR: n.kubelet.runtime.PodCIDR(), Taints: append([]corev1.Taint(nil), n.kubelet.config.taints...)}}
 	if n.kubelet.options.Release.NodePodCIDRs {

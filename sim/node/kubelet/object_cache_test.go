@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
 )
@@ -17,7 +16,7 @@ var testConfigMap = corev1.LocalObjectReference{Name: "cfg"}
 
 // putConfigMap stores the ConfigMap cfg, whose keys A, B and C all have the given value.
 func (f *fixture) putConfigMap(value string) api.Object {
-	return f.server.put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: testConfigMap.Name},
+	return f.server.put(&corev1.ConfigMap{Namespace: "default", Name: testConfigMap.Name,
 		Data: map[string]string{"A": value, "B": value, "C": value}}, nil)
 }
 

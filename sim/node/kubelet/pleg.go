@@ -32,10 +32,8 @@ func (kl *Kubelet) runtimeChanged(uid types.UID) {
 		w.wake()
 	}
 	r := &kl.plegRelistQueue
-	for _, waiting := range r.pending {
-		if waiting == uid {
-			return
-		}
+	if slices.Contains(r.pending, uid) {
+		return
 	}
 	r.pending = append(r.pending, uid)
 	if w != nil {

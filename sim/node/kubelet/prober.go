@@ -398,7 +398,7 @@ func (w *probeWorker) handleResult(pod *corev1.Pod, result probeResult, message 
 		return
 	}
 	if result == probeFailure {
-		trace := sim.Event{Level: sim.LevelDetail, Details: sim.Details{How: w.kind.String(), Name: w.containerName}}
+		trace := sim.Event{Level: sim.LevelDetail, How: w.kind.String(), Name: w.containerName}
 		if result != w.lastResult {
 			trace.Level = traceLevelFor(pod)
 		}

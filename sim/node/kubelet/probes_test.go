@@ -18,7 +18,7 @@ import (
 
 func httpProbe(period, failures int32) *corev1.Probe {
 	return &corev1.Probe{PeriodSeconds: period, TimeoutSeconds: 1, FailureThreshold: failures, SuccessThreshold: 1,
-		ProbeHandler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: "/healthz", Port: intstr.FromInt32(8080)}}}
+		HTTPGet: &corev1.HTTPGetAction{Path: "/healthz", Port: intstr.FromInt32(8080)}}
 }
 
 // eventTimes returns when the kubelet recorded events with the given reason about an object, in seconds after since.

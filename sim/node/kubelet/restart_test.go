@@ -25,7 +25,7 @@ func (f *fixture) podWriteCount(name string, since sim.Time) int {
 
 func withReadiness(pod *corev1.Pod) *corev1.Pod {
 	pod.Spec.Containers[0].ReadinessProbe = &corev1.Probe{PeriodSeconds: 10, TimeoutSeconds: 1, FailureThreshold: 3,
-		SuccessThreshold: 1, ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"true"}}}}
+		SuccessThreshold: 1, Exec: &corev1.ExecAction{Command: []string{"true"}}}
 	return pod
 }
 

@@ -67,7 +67,7 @@ func TestStoppedKubeletDoesNotOverwriteTheFilesOfItsSuccessor(t *testing.T) {
 func TestLastItemWinsAPathInAVolume(t *testing.T) {
 	data := map[string]string{}
 	var items []corev1.KeyToPath
-	for _, key := range strings.Split("abcdefghij", "") {
+	for key := range strings.SplitSeq("abcdefghij", "") {
 		data[key] = key
 		items = append(items, corev1.KeyToPath{Key: key, Path: "file"})
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -56,7 +55,7 @@ func TestRulesAreWrittenAtMostOnceASecond(t *testing.T) {
 }
 
 func newService(change func(*corev1.ServiceSpec)) *corev1.Service {
-	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", ResourceVersion: "5"},
+	s := &corev1.Service{Namespace: "default", Name: "web", ResourceVersion: "5",
 		Spec: corev1.ServiceSpec{ClusterIP: "10.96.0.9", Ports: []corev1.ServicePort{{Port: 80}}}}
 	if change != nil {
 		change(&s.Spec)
@@ -71,9 +70,9 @@ type testEndpoint struct {
 
 func newEndpointSlices(ends ...testEndpoint) []api.Object {
 	name, port := "", int32(8080)
-	s := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web-1", ResourceVersion: "7",
-		Labels: map[string]string{discoveryv1.LabelServiceName: "web"}},
-		Ports: []discoveryv1.EndpointPort{{Name: &name, Port: &port}}}
+	s := &discoveryv1.EndpointSlice{Namespace: "default", Name: "web-1", ResourceVersion: "7",
+		Labels: map[string]string{discoveryv1.LabelServiceName: "web"},
+		Ports:  []discoveryv1.EndpointPort{{Name: &name, Port: &port}}}
 	for i := range ends {
 		e := &ends[i]
 		s.Endpoints = append(s.Endpoints, discoveryv1.Endpoint{Addresses: []string{fmt.Sprintf("10.244.0.%d", i+2)},

@@ -77,7 +77,7 @@ func (m *Manager) environment(f *unitFile) (map[string]string, error) {
 		if err != nil && !strings.HasPrefix(path, "-") {
 			return nil, err
 		}
-		for _, line := range bytes.Split(text, []byte("\n")) {
+		for line := range bytes.SplitSeq(text, []byte("\n")) {
 			set(string(line))
 		}
 	}

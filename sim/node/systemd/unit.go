@@ -222,14 +222,14 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 	case "KillMode": // It matters only for containerd: in any other mode than process, stopping it would also kill all containers.
 		return value == "process" || path.Base(f.path) != "containerd.service", nil
 	case "Wants", "Requires":
-		for _, unit := range strings.Fields(value) {
+		for unit := range strings.FieldsSeq(value) {
 			if name, isService := strings.CutSuffix(unit, ".service"); isService {
 				f.wants = append(f.wants, name)
 			}
 		}
 		return allHaveSuffix(value, ".target") || key == "Wants" && allHaveSuffix(value, ".target", ".service"), nil
 	case "WantedBy", "RequiredBy":
-		for _, target := range strings.Fields(value) {
+		for target := range strings.FieldsSeq(value) {
 			f.linkDirs = append(f.linkDirs, target+map[string]string{"WantedBy": ".wants", "RequiredBy": ".requires"}[key])
 		}
 		return allHaveSuffix(value, ".target"), nil
@@ -264,7 +264,7 @@ func isIgnorableSetting(key, value string) bool {
 
 // allHaveSuffix reports whether each unit in a list has one of the suffixes.
 func allHaveSuffix(list string, suffixes ...string) bool {
-	for _, unit := range strings.Fields(list) {
+	for unit := range strings.FieldsSeq(list) {
 		if !slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(unit, suffix) }) {
 			return false
 		}

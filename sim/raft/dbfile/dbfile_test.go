@@ -65,7 +65,7 @@ func TestBboltCanCheckAndModifyWrittenFiles(t *testing.T) {
 		db := openWithBbolt(t, pages, 0)
 		requireValidDB(t, db, keys)
 		require.NoError(t, db.Update(func(tx *bbolt.Tx) error { // delete most keys, as a compaction does
-			for i := 0; i < keys; i++ {
+			for i := range keys {
 				if i%7 != 0 {
 					require.NoError(t, tx.Bucket([]byte("key")).Delete(revisionKey(int64(i+2), 0)))
 				}

@@ -210,8 +210,7 @@ func (c *invocation) reportError(err error) {
 		return
 	}
 	c.exitStatus = exitError
-	var e *statusError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*statusError](err); ok {
 		c.exitStatus, err = e.status, e.err
 	}
 	switch {

@@ -23,7 +23,7 @@ func (c *invocation) watchCommand() *command {
 	cmd := &command{
 		Use:   "watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
 		Short: "Watches events stream on keys or prefixes"}
-	w := &watchFlags{WatchRequest: raft.WatchRequest{RequireLeader: true}}
+	w := &watchFlags{RequireLeader: true}
 	f := cmd.Flags()
 	interactive := f.BoolP("interactive", "i", false, "Interactive mode")
 	f.BoolVar(&w.prefix, "prefix", false, "Watch on a prefix if prefix is set")

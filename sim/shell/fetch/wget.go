@@ -46,8 +46,8 @@ func wget(c *programCall) int {
 			return c.Failf(1, "wget: bad address '%s'", address)
 		}
 		if at, inside := resolveClusterAddresses(c, u); inside {
-			w := wgetRequest{logf: logf, output: *output, dir: *dir, tries: *tries, checkExistenceOnly: *spider}
-			w.httpRequest = httpRequest{programCall: c, url: u, addresses: at, timeout: time.Duration(*limit) * time.Second, insecure: *unchecked,
+			w := wgetRequest{logf: logf, output: *output, dir: *dir, tries: *tries, checkExistenceOnly: *spider,
+				programCall: c, url: u, addresses: at, timeout: time.Duration(*limit) * time.Second, insecure: *unchecked,
 				userAgent: "Wget/1.21.4"}
 			logf("--%s--  %s", now, w.displayURL())
 			status = max(status, w.run())

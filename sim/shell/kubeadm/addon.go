@@ -51,10 +51,10 @@ func (i *initRun) installAddon(name string) error {
 // newAddonInstaller returns an add-on installer for the given Kubernetes release that behaves like this kubeadm version.
 func (r *invocation) newAddonInstaller(kubernetes *api.Release) *addons.Installer {
 	return &addons.Installer{Proc: r.proc, Client: r.client, Printf: r.Printf,
-		Warnf: func(format string, args ...any) { r.warn("dns.go:205", format, args...) },
-		Config: addons.Config{KubeadmRelease: r.version, KubernetesRelease: kubernetes, Registry: r.stringFlag("image-repository"),
-			Endpoint: r.kubeProxyServerURL(), PodSubnet: r.stringFlag("pod-network-cidr"), ServiceSubnet: r.stringFlag("service-cidr"),
-			DNSDomain: r.stringFlag("service-dns-domain")}}
+		Warnf:          func(format string, args ...any) { r.warn("dns.go:205", format, args...) },
+		KubeadmRelease: r.version, KubernetesRelease: kubernetes, Registry: r.stringFlag("image-repository"),
+		Endpoint: r.kubeProxyServerURL(), PodSubnet: r.stringFlag("pod-network-cidr"), ServiceSubnet: r.stringFlag("service-cidr"),
+		DNSDomain: r.stringFlag("service-dns-domain")}
 }
 
 // kubeProxyServerURL returns the URL at which kube-proxy reaches the API server.

@@ -157,9 +157,9 @@ func (r *invocation) uploadCerts(cluster *config.ClusterConfiguration, key strin
 		return err
 	}
 	ref := metav1.NewControllerRef(owner, corev1.SchemeGroupVersion.WithKind("Secret"))
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "kubeadm-certs", Namespace: metav1.NamespaceSystem,
-		OwnerReferences: []metav1.OwnerReference{*ref}},
-		Data: map[string][]byte{}}
+	secret := &corev1.Secret{Name: "kubeadm-certs", Namespace: metav1.NamespaceSystem,
+		OwnerReferences: []metav1.OwnerReference{*ref},
+		Data:            map[string][]byte{}}
 	for _, file := range phases.SharedCertFiles(cluster) {
 		text, err := r.Env.Machine.Disk().ReadFile(file.Path)
 		if err != nil { // an external CA has no key, and kubeadm uploads an empty value for any missing file

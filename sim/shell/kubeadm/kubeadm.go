@@ -194,8 +194,7 @@ func (r *invocation) reportError(err error) int {
 	status := exitCodeError
 	prefix := ""
 	hint := ""
-	var known *statusError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*statusError](err); ok {
 		status = known.status
 	}
 	if r.version.Kubeadm.UniformErrorFormat {

@@ -175,7 +175,7 @@ func (u *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 	}
 	u.proc.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "Upgrading", Machine: u.Env.Machine.Name, Component: "kubeadm",
 		Object: "pod/kube-system/" + name + "-" + u.Env.Machine.Name, Message: "kubeadm replaces " + name,
-		Details: sim.Details{Name: name}})
+		Name: name})
 	if err := disk.Rename(path, old); err != nil {
 		return u.rollback(name, err)
 	}

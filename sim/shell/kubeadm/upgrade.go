@@ -523,7 +523,7 @@ func (u *upgrade) bootstrapTokenPhase() (err error) {
 func (r *invocation) uploadConfigMap(name string, data map[string]string) error {
 	var err error
 	r.pollUntil(time.Minute, apiRetryInterval, func() bool {
-		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem}, Data: data}
+		object := &corev1.ConfigMap{Name: name, Namespace: metav1.NamespaceSystem, Data: data}
 		if _, getErr := r.getObject(api.ConfigMaps, metav1.NamespaceSystem, name); getErr == nil {
 			_, err = api.UpdateObject(r.proc, r.client, object)
 		} else {

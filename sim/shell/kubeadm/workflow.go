@@ -101,8 +101,7 @@ func (r *invocation) runWorkflow(w *workflow) error {
 
 // wrapPhaseError prefixes an error with the name of the phase that failed.
 func wrapPhaseError(name string, err error) error {
-	var known *statusError
-	if errors.As(err, &known) { // as upstream, wrapping drops the error's specific exit status
+	if known, ok := errors.AsType[*statusError](err); ok { // as upstream, wrapping drops the error's specific exit status
 		err = known.error
 	}
 	return fmt.Errorf("error execution phase %s: %w", name, err)

@@ -30,7 +30,7 @@ func newQuota(k *kubectl, _ string, _ []string) (api.Object, error) {
 	quota := &corev1.ResourceQuota{}
 	quota.Spec.Hard = hard
 	if scopes := k.stringFlag("scopes"); scopes != "" {
-		for _, scope := range strings.Split(scopes, ",") {
+		for scope := range strings.SplitSeq(scopes, ",") {
 			if scope == "" {
 				return nil, errors.New("invalid resource quota scope \"\"")
 			}
@@ -208,7 +208,7 @@ func (k *kubectl) addFromEnvFile(file string, add func(string, []byte) error) er
 	if err != nil {
 		return fmt.Errorf("error reading %s: no such file or directory", file)
 	}
-	for _, line := range strings.Split(string(data), "\n") {
+	for line := range strings.SplitSeq(string(data), "\n") {
 		line = strings.TrimLeft(strings.TrimSuffix(line, "\r"), " \t")
 		if line == "" || line[0] == '#' {
 			continue

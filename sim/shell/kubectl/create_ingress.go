@@ -64,15 +64,15 @@ func addIngressRule(spec *networkingv1.IngressSpec, rule string) {
 	host, rest, _ := strings.Cut(route, "/")
 	at, service, _ := strings.Cut(rest, "=")
 	kind := networkingv1.PathTypeExact
-	if strings.HasSuffix(at, "*") {
-		at, kind = strings.TrimSuffix(at, "*"), networkingv1.PathTypePrefix
+	if before, ok := strings.CutSuffix(at, "*"); ok {
+		at, kind = before, networkingv1.PathTypePrefix
 	}
 	path := networkingv1.HTTPIngressPath{Path: "/" + at, PathType: &kind, Backend: ingressBackend(service)}
 	i := slices.IndexFunc(spec.Rules, func(r networkingv1.IngressRule) bool { return r.Host == host })
 	if i < 0 {
 		i = len(spec.Rules)
 		spec.Rules = append(spec.Rules, networkingv1.IngressRule{Host: host,
-			IngressRuleValue: networkingv1.IngressRuleValue{HTTP: &networkingv1.HTTPIngressRuleValue{}}})
+			HTTP: &networkingv1.HTTPIngressRuleValue{}})
 	}
 	spec.Rules[i].HTTP.Paths = append(spec.Rules[i].HTTP.Paths, path)
 	known := slices.ContainsFunc(spec.TLS, func(t networkingv1.IngressTLS) bool { return slices.Contains(t.Hosts, host) })

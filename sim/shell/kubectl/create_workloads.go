@@ -35,7 +35,7 @@ func newDeployment(k *kubectl, name string, command []string) (api.Object, error
 		return nil, errors.New("cannot specify multiple --image options and command")
 	}
 	own := map[string]string{"app": name}
-	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Labels: own}}
+	d := &appsv1.Deployment{Labels: own}
 	d.Spec.Replicas = &replicas
 	d.Spec.Selector = &metav1.LabelSelector{MatchLabels: own}
 	d.Spec.Template.Labels = own

@@ -13,7 +13,6 @@ import (
 
 	imageref "github.com/distribution/reference"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
@@ -255,11 +254,11 @@ func (d *debugger) configureContainer(c *corev1.Container, onNode bool) {
 	case d.profile == "netadmin":
 		allow("NET_ADMIN", "NET_RAW")
 	case d.profile == "sysadmin":
-		security.Privileged, c.SecurityContext = ptr.To(true), security
+		security.Privileged, c.SecurityContext = new(true), security
 	case d.profile == "baseline":
 		c.SecurityContext = nil
 	case d.profile == "restricted":
-		c.SecurityContext = &corev1.SecurityContext{RunAsNonRoot: ptr.To(true), AllowPrivilegeEscalation: ptr.To(false),
+		c.SecurityContext = &corev1.SecurityContext{RunAsNonRoot: new(true), AllowPrivilegeEscalation: new(false),
 			Capabilities:   &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
 			SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}}
 	}
@@ -291,15 +290,15 @@ func (d *debugger) addEphemeralContainer(pod *corev1.Pod) (string, error) {
 
 // createPodCopy creates a copy of a pod. It returns the copy and the name of its debug container, or "" if it has none.
 func (d *debugger) createPodCopy(original *corev1.Pod) (pod *corev1.Pod, name string, err error) {
-	pod = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: d.stringFlag("copy-to"), Namespace: original.Namespace,
-		Annotations: original.Annotations}, Spec: *original.Spec.DeepCopy()}
+	pod = &corev1.Pod{Name: d.stringFlag("copy-to"), Namespace: original.Namespace,
+		Annotations: original.Annotations, Spec: *original.Spec.DeepCopy()}
 	spec := &pod.Spec
 	spec.EphemeralContainers = nil
 	if !d.boolFlag("same-node") {
 		spec.NodeName = ""
 	}
 	if d.flags.Changed("share-processes") {
-		spec.ShareProcessNamespace = ptr.To(d.boolFlag("share-processes"))
+		spec.ShareProcessNamespace = new(d.boolFlag("share-processes"))
 	}
 	for i := range spec.Containers {
 		c := &spec.Containers[i]
@@ -345,7 +344,7 @@ func (d *debugger) stripPodCopy(pod, original *corev1.Pod) {
 	if d.profile == "legacy" {
 		return
 	}
-	pod.Spec.ShareProcessNamespace = cmp.Or(pod.Spec.ShareProcessNamespace, ptr.To(true))
+	pod.Spec.ShareProcessNamespace = cmp.Or(pod.Spec.ShareProcessNamespace, new(true))
 	hasKeepFlags := d.clientRelease().Kubectl.DebugKeepFlags
 	if !hasKeepFlags && (d.profile == "netadmin" || d.profile == "sysadmin") { // before v1.31, these profiles keep the probes
 		return
@@ -376,8 +375,8 @@ func (d *debugger) stripPodCopy(pod, original *corev1.Pod) {
 func (d *debugger) createNodeDebugPod(node *corev1.Node) (*corev1.Pod, string, error) {
 	c := corev1.Container{Name: cmp.Or(d.stringFlag("container"), "debugger")}
 	d.configureContainer(&c, true)
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "node-debugger-" + node.Name + "-" + d.randomSuffix(),
-		Namespace: d.namespace}}
+	pod := &corev1.Pod{Name: "node-debugger-" + node.Name + "-" + d.randomSuffix(),
+		Namespace: d.namespace}
 	if d.clientRelease().Kubectl.DebugLabelsNodePod {
 		pod.Labels = map[string]string{"app.kubernetes.io/managed-by": "kubectl-debug"}
 	}
@@ -387,7 +386,7 @@ func (d *debugger) createNodeDebugPod(node *corev1.Node) (*corev1.Pod, string, e
 		HostPID: shares, HostIPC: shares, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}
 	if shares && d.profile != "netadmin" {
 		pod.Spec.Volumes = []corev1.Volume{{Name: "host-root",
-			VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}}}
+			HostPath: &corev1.HostPathVolumeSource{Path: "/"}}}
 		c.VolumeMounts = []corev1.VolumeMount{{Name: "host-root", MountPath: "/host"}}
 	}
 	pod.Spec.Containers = []corev1.Container{c}

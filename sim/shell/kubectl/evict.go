@@ -130,7 +130,7 @@ func (d *drainer) podReference(pod *corev1.Pod) string {
 }
 
 func (d *drainer) sendEviction(pod *corev1.Pod) error {
-	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name, Namespace: pod.Namespace},
+	eviction := &policyv1.Eviction{Name: pod.Name, Namespace: pod.Namespace,
 		DeleteOptions: &metav1.DeleteOptions{GracePeriodSeconds: d.gracePeriodSeconds}}
 	_, err := d.sendRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: pod.Namespace,
 		Name: pod.Name, Object: eviction, DryRun: d.dryRunMode == dryRunServer})

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"ksim/sim/api"
@@ -75,7 +74,7 @@ func (k *kubectl) applyOverrides(obj api.Object) (api.Object, error) {
 }
 
 func (k *kubectl) serviceFor(at *resourceInfo) (*corev1.Service, error) {
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: k.stringFlag("name"), Labels: at.object.GetLabels()}}
+	service := &corev1.Service{Name: k.stringFlag("name"), Labels: at.object.GetLabels()}
 	if service.Name == "" {
 		service.Name = at.name[:min(len(at.name), 63)]
 	}
@@ -145,7 +144,7 @@ func (k *kubectl) podLabels(at *resourceInfo) (map[string]string, error) {
 // parseLabels parses KEY=VALUE,KEY=VALUE.
 func parseLabels(text string) (map[string]string, error) {
 	found := map[string]string{}
-	for _, pair := range strings.Split(text, ",") {
+	for pair := range strings.SplitSeq(text, ",") {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok || strings.Contains(value, "=") {
 			return nil, fmt.Errorf("unexpected label spec: %s", pair)

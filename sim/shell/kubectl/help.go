@@ -44,8 +44,7 @@ func (k *kubectl) runUnmodeled(all usage.Commands, args []string) int {
 // reportFlagError prints a flag parsing error and returns the exit status. A flag that the real kubectl has is reported
 // as not modeled.
 func (k *kubectl) reportFlagError(err error) int {
-	var missing *pflag.NotExistError
-	if errors.As(err, &missing) {
+	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		flag := k.command.Flag(missing.GetSpecifiedName())
 		versioned, differs := findVersionedFlag(k.verb, missing.GetSpecifiedName())
 		if flag != nil && !differs {

@@ -97,8 +97,8 @@ func (d *clusterInfoDumper) dumpList(res *api.Resource, namespace, file string) 
 	if err != nil {
 		return nil, err
 	}
-	list := &typedList{TypeMeta: metav1.TypeMeta{Kind: res.GVK.Kind + "List", APIVersion: res.GVK.GroupVersion().String()},
-		ListMeta: metav1.ListMeta{ResourceVersion: resp.ResourceVersion}, Items: []api.Object{}}
+	list := &typedList{Kind: res.GVK.Kind + "List", APIVersion: res.GVK.GroupVersion().String(),
+		ResourceVersion: resp.ResourceVersion, Items: []api.Object{}}
 	for _, obj := range resp.Items {
 		obj = obj.DeepCopyObject().(api.Object)
 		obj.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{})

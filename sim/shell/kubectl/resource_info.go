@@ -156,8 +156,7 @@ func (k *kubectl) visitSelectedObjects(args []string, byType bool, do func(at *r
 func aggregateErrors(list ...error) error {
 	var all []error
 	for _, err := range list {
-		var several utilerrors.Aggregate
-		if errors.As(err, &several) {
+		if several, ok := errors.AsType[utilerrors.Aggregate](err); ok {
 			all = append(all, several.Errors()...)
 		} else if err != nil {
 			all = append(all, err)

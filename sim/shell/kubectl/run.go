@@ -64,7 +64,7 @@ func (k *kubectl) attachesToNewPod() bool {
 // exposeNewPod creates and prints the Service of kubectl run --expose.
 func (k *kubectl) exposeNewPod(pod *corev1.Pod, dry dryRun) error {
 	port := pod.Spec.Containers[0].Ports[0].ContainerPort
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}}
+	service := &corev1.Service{Name: pod.Name}
 	if k.hasFlag("labels") {
 		service.Labels = pod.Labels
 	}
@@ -179,7 +179,7 @@ func (k *kubectl) validateRunFlags(args []string) error {
 }
 
 func (k *kubectl) buildPodForRun(name string, command []string) (*corev1.Pod, error) {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"run": name}}}
+	pod := &corev1.Pod{Name: name, Labels: map[string]string{"run": name}}
 	var err error
 	if text := k.stringFlag("labels"); text != "" {
 		if pod.Labels, err = parseLabels(text); err != nil {
@@ -231,7 +231,7 @@ func (k *kubectl) buildPodForRun(name string, command []string) (*corev1.Pod, er
 // legacyRunWorkload returns the object that kubectl run created up to v1.17: a Deployment, a Job with --restart=OnFailure, or
 // the pod itself with --restart=Never.
 func (k *kubectl) legacyRunWorkload(pod *corev1.Pod) api.Object {
-	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels}, Spec: pod.Spec}
+	template := corev1.PodTemplateSpec{Labels: pod.Labels, Spec: pod.Spec}
 	meta := metav1.ObjectMeta{Name: pod.Name, Labels: pod.Labels}
 	if k.stringFlag("generator") == "run-pod/v1" {
 		return pod

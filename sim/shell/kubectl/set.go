@@ -158,7 +158,7 @@ func parseResourceList(text string) (corev1.ResourceList, error) {
 		return nil, nil
 	}
 	list := corev1.ResourceList{}
-	for _, part := range strings.Split(text, ",") {
+	for part := range strings.SplitSeq(text, ",") {
 		name, amount, ok := strings.Cut(part, "=")
 		if !ok || strings.Contains(amount, "=") {
 			return nil, fmt.Errorf("Invalid argument syntax %v, expected <resource>=<value>", part)

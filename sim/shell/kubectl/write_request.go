@@ -40,7 +40,7 @@ func NewWriteRequest(c *program.Call, method, path, contentType, body string) (*
 		return nil, nil, err
 	}
 	return r, func(resp *api.Response) string {
-		var result any = &metav1.Status{TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, Status: metav1.StatusSuccess,
+		var result any = &metav1.Status{Kind: "Status", APIVersion: "v1", Status: metav1.StatusSuccess,
 			Code: int32(resp.Status)}
 		if resp.Object != nil {
 			result = k.contentInRequestedVersion(r, resp.Object)

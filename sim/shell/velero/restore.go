@@ -10,7 +10,6 @@ import (
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -208,7 +207,7 @@ func (r *restorer) createNamespace(original, name string) error {
 			return fmt.Errorf("timed out waiting for terminating namespace %s to disappear before restoring: context deadline exceeded", name)
 		}
 	}
-	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	namespace := &corev1.Namespace{Name: name}
 	if it := r.items[itemKey{api.Namespaces.String(), "", original}]; it != nil {
 		saved := it.object.DeepCopyObject().(api.Object)
 		namespace.Labels, namespace.Annotations = saved.GetLabels(), saved.GetAnnotations()

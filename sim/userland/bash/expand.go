@@ -32,8 +32,7 @@ func (r *runner) reportExpansionError(io program.Streams, err error) {
 		r.exiting, r.abortCommandOnly = true, true
 		return
 	}
-	var unset expand.UnsetParameterError
-	if errors.As(err, &unset) {
+	if _, ok := errors.AsType[expand.UnsetParameterError](err); ok {
 		r.exiting = true
 		r.MetUnsetVariable = true
 	}

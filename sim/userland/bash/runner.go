@@ -552,7 +552,7 @@ func (r *runner) traceCommand(args []string) (cause sim.EventID) {
 	cause = r.Budget.TraceCommand(func() sim.EventID {
 		text := program.QuoteCommandLine(args)
 		return r.proc.Scope().Emit(sim.Event{Level: sim.LevelFault, Reason: "Command", Object: "command/" + args[0],
-			Machine: r.Machine.Name, Component: "shell", Message: text, Details: sim.Details{Name: text}})
+			Machine: r.Machine.Name, Component: "shell", Message: text, Name: text})
 	})
 	r.proc.SetCause(cause)
 	return cause

@@ -539,7 +539,7 @@ func cut(c *programCall) int {
 // parseRanges parses a list such as 1,3-5,7- and returns a predicate for the selected numbers.
 func parseRanges(list string) (wanted func(n int) bool, ok bool) {
 	var spans [][2]int
-	for _, item := range strings.Split(list, ",") {
+	for item := range strings.SplitSeq(list, ",") {
 		from, to, isRange := strings.Cut(item, "-")
 		span := [2]int{1, 1 << 30}
 		var err error

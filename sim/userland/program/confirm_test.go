@@ -17,7 +17,7 @@ func TestConfirmTakesOneLine(t *testing.T) {
 		lines = lines[1:]
 		return line, true
 	}
-	c := &Call{Streams: Streams{Stdin: KeyboardPipe(readLine)}}
+	c := &Call{Stdin: KeyboardPipe(readLine)}
 	assert.Equal(t, "n", c.Confirm(nil, &screen, "Go on? "))
 	assert.Equal(t, []string{"next command\n"}, lines)
 

@@ -230,7 +230,7 @@ func (e *Environment) Abs(name string) string {
 		name = e.Dir + "/" + name
 	}
 	var parts []string
-	for _, part := range strings.Split(name, "/") {
+	for part := range strings.SplitSeq(name, "/") {
 		switch part {
 		case "", ".":
 		case "..":

@@ -77,9 +77,9 @@ func (s *StaticPod) ImageTag() string { return s.image[strings.LastIndex(s.image
 // the file, and it uses the Pod object directly.
 func (s *StaticPod) Manifest() *hardware.LazyFileText {
 	pod := &corev1.Pod{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{Name: s.Component, Namespace: metav1.NamespaceSystem,
-			Labels: map[string]string{"component": s.Component, "tier": "control-plane"}},
+		APIVersion: "v1", Kind: "Pod",
+		Name: s.Component, Namespace: metav1.NamespaceSystem,
+		Labels: map[string]string{"component": s.Component, "tier": "control-plane"},
 		Spec: corev1.PodSpec{
 			HostNetwork:       true,
 			PriorityClassName: "system-node-critical",
@@ -112,7 +112,7 @@ func (s *StaticPod) Manifest() *hardware.LazyFileText {
 		pod.Spec.Containers[0].VolumeMounts = append(pod.Spec.Containers[0].VolumeMounts,
 			corev1.VolumeMount{Name: v.Name, MountPath: v.MountPath, ReadOnly: v.ReadOnly})
 		source := &corev1.HostPathVolumeSource{Path: v.HostPath, Type: &v.PathType}
-		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: v.Name, VolumeSource: corev1.VolumeSource{HostPath: source}})
+		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: v.Name, HostPath: source})
 	}
 	slices.SortFunc(pod.Spec.Volumes, func(a, b corev1.Volume) int { return strings.Compare(a.Name, b.Name) })
 	requests := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(s.cpu)}

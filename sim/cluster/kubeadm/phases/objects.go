@@ -25,7 +25,7 @@ import (
 const ClusterInfoConfigMap = "cluster-info"
 
 func configMap(namespace, name, key, text string) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: namespace},
+	return &corev1.ConfigMap{Name: name, Namespace: namespace,
 		Data: map[string]string{key: text}}
 }
 
@@ -134,6 +134,6 @@ func (n *Node) TokenSecretWithoutUsages(token string, ttl time.Duration, descrip
 	if ttl > 0 {
 		data["expiration"] = []byte(n.Machine.Clock().Now().Add(ttl).UTC().Format(time.RFC3339))
 	}
-	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: TokenSecretNamePrefix + id, Namespace: metav1.NamespaceSystem},
+	return &corev1.Secret{Name: TokenSecretNamePrefix + id, Namespace: metav1.NamespaceSystem,
 		Type: corev1.SecretTypeBootstrapToken, Data: data}
 }

@@ -24,13 +24,13 @@ func newTestReconciler(minor, limit int) *Reconciler {
 		if name == "gone" {
 			return nil
 		}
-		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		return &corev1.Node{Name: name}
 	}
 	return &Reconciler{Release: api.ReleaseOf(minor), ControllerName: "test", MaxPerSlice: limit, GetNode: node}
 }
 
 func testService(target intstr.IntOrString) *corev1.Service {
-	return &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "service"},
+	return &corev1.Service{Namespace: "default", Name: "web", UID: "service",
 		Spec: corev1.ServiceSpec{ClusterIP: "10.96.0.9", Selector: map[string]string{"app": "web"},
 			Ports: []corev1.ServicePort{{Port: 80, TargetPort: target, Protocol: corev1.ProtocolTCP}}}}
 }
@@ -40,8 +40,8 @@ func testPod(i int, port int32, ready bool) *corev1.Pod {
 	if ready {
 		status = corev1.ConditionTrue
 	}
-	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("web-%03d", i),
-		UID: types.UID(fmt.Sprint("uid-", i))},
+	return &corev1.Pod{Namespace: "default", Name: fmt.Sprintf("web-%03d", i),
+		UID: types.UID(fmt.Sprint("uid-", i)),
 		Spec: corev1.PodSpec{NodeName: "n1", Containers: []corev1.Container{{Ports: []corev1.ContainerPort{{Name: "http",
 			ContainerPort: port, Protocol: corev1.ProtocolTCP}}}}},
 		Status: corev1.PodStatus{PodIP: fmt.Sprintf("10.244.%d.%d", i/250, i%250), Phase: corev1.PodRunning,

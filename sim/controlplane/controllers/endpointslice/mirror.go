@@ -130,9 +130,9 @@ func desiredMirroredSlices(endpoints *corev1.Endpoints, controller string, limit
 func newMirroredSlice(endpoints *corev1.Endpoints, subset *corev1.EndpointSubset, controller string,
 	kind discoveryv1.AddressType) *discoveryv1.EndpointSlice {
 	owner := metav1.NewControllerRef(endpoints, schema.GroupVersionKind{Version: "v1", Kind: "Endpoints"})
-	slice := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: endpoints.Namespace,
+	slice := &discoveryv1.EndpointSlice{Namespace: endpoints.Namespace,
 		GenerateName: endpoints.Name + "-", OwnerReferences: []metav1.OwnerReference{*owner},
-		Labels: map[string]string{}, Annotations: map[string]string{}}, AddressType: kind}
+		Labels: map[string]string{}, Annotations: map[string]string{}, AddressType: kind}
 	maps.Copy(slice.Labels, endpoints.Labels)
 	slice.Labels[discoveryv1.LabelServiceName], slice.Labels[discoveryv1.LabelManagedBy] = endpoints.Name, controller
 	maps.Copy(slice.Annotations, endpoints.Annotations)

@@ -355,8 +355,8 @@ func OwnedBy(slice *discoveryv1.EndpointSlice, service *corev1.Service) bool {
 
 func (r *Reconciler) newSlice(service *corev1.Service, ports []discoveryv1.EndpointPort) *discoveryv1.EndpointSlice {
 	owner := metav1.NewControllerRef(service, schema.GroupVersionKind{Version: "v1", Kind: "Service"})
-	slice := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: service.Namespace,
-		GenerateName: service.Name + "-", OwnerReferences: []metav1.OwnerReference{*owner}},
+	slice := &discoveryv1.EndpointSlice{Namespace: service.Namespace,
+		GenerateName: service.Name + "-", OwnerReferences: []metav1.OwnerReference{*owner},
 		AddressType: discoveryv1.AddressTypeIPv4, Endpoints: []discoveryv1.Endpoint{}, Ports: ports}
 	slice.Labels, _ = r.labels(service, slice)
 	return slice

@@ -17,14 +17,14 @@ import (
 )
 
 func makeNode(name, zone string) *corev1.Node {
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelTopologyZone: zone}}}
+	n := &corev1.Node{Name: name, Labels: map[string]string{corev1.LabelTopologyZone: zone}}
 	n.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4")}
 	return n
 }
 
 func makePod(name, node, app string) *corev1.Pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default", UID: types.UID(name),
-		Labels: map[string]string{"app": app}}}
+	p := &corev1.Pod{Name: name, Namespace: "default", UID: types.UID(name),
+		Labels: map[string]string{"app": app}}
 	p.Spec.NodeName = node
 	p.Spec.Containers = []corev1.Container{{Resources: corev1.ResourceRequirements{
 		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m")}}}}

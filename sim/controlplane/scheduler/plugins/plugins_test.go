@@ -9,7 +9,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim/api"
@@ -56,7 +55,7 @@ func newFixture(minor int) *fixture {
 func mustParseQuantity(text string) resource.Quantity { return resource.MustParse(text) }
 
 func (f *fixture) addNode(name string, labels map[string]string, change ...func(*corev1.Node)) *fwk.NodeInfo {
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}}
+	n := &corev1.Node{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}
 	for key, value := range labels { // any order: entries are copied into another map
 		n.Labels[key] = value
 	}
@@ -74,7 +73,7 @@ func zoneLabels(name string) map[string]string {
 }
 
 func makePod(name string, change ...func(*corev1.Pod)) *corev1.Pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, UID: types.UID(name)}}
+	p := &corev1.Pod{Namespace: "default", Name: name, UID: types.UID(name)}
 	p.Spec.Containers = []corev1.Container{{Name: "c", Image: "nginx"}}
 	for _, fn := range change {
 		fn(p)

@@ -226,8 +226,8 @@ func TestInterPodAffinityFilter(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newFixture(36)
 			b.addZonedNodes()
-			b.namespaces = []*corev1.Namespace{{ObjectMeta: metav1.ObjectMeta{Name: "default"}},
-				{ObjectMeta: metav1.ObjectMeta{Name: "other", Labels: map[string]string{"team": "x"}}}}
+			b.namespaces = []*corev1.Namespace{{Name: "default"},
+				{Name: "other", Labels: map[string]string{"team": "x"}}}
 			for _, p := range tc.there {
 				b.cache.AddPod(p)
 			}

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
 
@@ -34,7 +33,7 @@ func newQueue(k *sim.Kernel, minor int) *PriorityQueue {
 }
 
 func podInfo(name string, priority int32) *fwk.PodInfo {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name)}}
+	p := &corev1.Pod{Name: name, UID: types.UID(name)}
 	p.Spec.Priority = &priority
 	return fwk.NewPodInfo(p, fwk.FeaturesOf(api.ReleaseOf(36)), nil)
 }

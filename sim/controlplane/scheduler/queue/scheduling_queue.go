@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -402,10 +403,8 @@ func (q *PriorityQueue) isGated(info *QueuedPodInfo) bool {
 }
 
 func appendUnique(names []string, name string) []string {
-	for _, known := range names {
-		if known == name {
-			return names
-		}
+	if slices.Contains(names, name) {
+		return names
 	}
 	return append(names[:len(names):len(names)], name)
 }

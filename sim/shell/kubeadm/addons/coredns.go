@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 	"ksim/sim/node/containerd"
@@ -57,7 +56,7 @@ func Corefile(release *api.Release, domain string) string {
 // dnsRole returns the ClusterRole of CoreDNS.
 func dnsRole(release *api.Release) *rbacv1.ClusterRole {
 	read := []string{"list", "watch"}
-	role := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "system:coredns"}, Rules: []rbacv1.PolicyRule{
+	role := &rbacv1.ClusterRole{Name: "system:coredns", Rules: []rbacv1.PolicyRule{
 		{APIGroups: []string{""}, Resources: []string{"endpoints", "services", "pods", "namespaces"}, Verbs: read}}}
 	if release.Addons.DNSGetsNodes {
 		role.Rules = append(role.Rules, rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"nodes"},
@@ -76,7 +75,7 @@ func serviceAccountSubjects(name string) []rbacv1.Subject {
 }
 
 func newClusterRoleBinding(name, role, to string) *rbacv1.ClusterRoleBinding {
-	return &rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: name}, Subjects: serviceAccountSubjects(to),
+	return &rbacv1.ClusterRoleBinding{Name: name, Subjects: serviceAccountSubjects(to),
 		RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: role}}
 }
 
@@ -110,9 +109,9 @@ func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{
 			ServiceAccountName: coreDNS, Tolerations: dnsTolerations(release), NodeSelector: osNodeSelector(release.Addons.DNSOSLabel),
 			DNSPolicy: corev1.DNSDefault, Containers: []corev1.Container{c.dnsContainer()},
-			Volumes: []corev1.Volume{{Name: "config-volume", VolumeSource: corev1.VolumeSource{
-				ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: coreDNS},
-					Items: []corev1.KeyToPath{{Key: corefileConfigMapKey, Path: corefileConfigMapKey}}}}}}}}}}
+			Volumes: []corev1.Volume{{Name: "config-volume",
+				ConfigMap: &corev1.ConfigMapVolumeSource{Name: coreDNS,
+					Items: []corev1.KeyToPath{{Key: corefileConfigMapKey, Path: corefileConfigMapKey}}}}}}}}}
 	if release.Addons.DNSPriorityClass {
 		d.Spec.Template.Spec.PriorityClassName = "system-cluster-critical"
 	}
@@ -168,8 +167,8 @@ func (c *Config) dnsContainer() corev1.Container {
 		Ports: []corev1.ContainerPort{{Name: "dns", ContainerPort: 53, Protocol: corev1.ProtocolUDP},
 			{Name: "dns-tcp", ContainerPort: 53, Protocol: corev1.ProtocolTCP},
 			{Name: "metrics", ContainerPort: 9153, Protocol: corev1.ProtocolTCP}},
-		SecurityContext: &corev1.SecurityContext{AllowPrivilegeEscalation: ptr.To(false),
-			ReadOnlyRootFilesystem: ptr.To(true), Capabilities: &corev1.Capabilities{
+		SecurityContext: &corev1.SecurityContext{AllowPrivilegeEscalation: new(false),
+			ReadOnlyRootFilesystem: new(true), Capabilities: &corev1.Capabilities{
 				Add: []corev1.Capability{"NET_BIND_SERVICE"}, Drop: []corev1.Capability{drop}}}}
 	if release.Addons.DNSNamedProbePorts {
 		health, ready = intstr.FromString("liveness-probe"), intstr.FromString("readiness-probe")

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 )
@@ -151,7 +150,7 @@ func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
 	}
 	container := corev1.Container{Name: kubeProxy, Image: c.proxyImage(), ImagePullPolicy: corev1.PullIfNotPresent,
 		Command:         []string{"/usr/local/bin/kube-proxy", "--config=" + kubeProxyConfigDir + "/" + proxyConfigKey},
-		SecurityContext: &corev1.SecurityContext{Privileged: ptr.To(true)},
+		SecurityContext: &corev1.SecurityContext{Privileged: new(true)},
 		VolumeMounts: []corev1.VolumeMount{{Name: kubeProxy, MountPath: kubeProxyConfigDir},
 			{Name: "xtables-lock", MountPath: "/run/xtables.lock"},
 			{Name: "lib-modules", MountPath: "/lib/modules", ReadOnly: true}}}
@@ -166,8 +165,8 @@ func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{
 			HostNetwork: true, ServiceAccountName: kubeProxy, Containers: []corev1.Container{container},
 			Tolerations: proxyTolerations(release), NodeSelector: osNodeSelector(release.Addons.ProxyOSLabel),
-			Volumes: []corev1.Volume{{Name: kubeProxy, VolumeSource: corev1.VolumeSource{
-				ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: kubeProxy}}}},
+			Volumes: []corev1.Volume{{Name: kubeProxy,
+				ConfigMap: &corev1.ConfigMapVolumeSource{Name: kubeProxy}},
 				{Name: "xtables-lock", VolumeSource: host("/run/xtables.lock", &file)},
 				{Name: "lib-modules", VolumeSource: host("/lib/modules", nil)}}}}}}
 	if release.Addons.ProxyPriorityClass {

@@ -100,7 +100,7 @@ func (p *describer) commandLine(title string, words []string) {
 	}
 	p.printf(2, "%s:\n", title)
 	for _, word := range words {
-		for _, line := range strings.Split(word, "\n") {
+		for line := range strings.SplitSeq(word, "\n") {
 			p.printf(3, "%s\n", line)
 		}
 	}

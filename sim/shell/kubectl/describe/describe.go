@@ -50,7 +50,7 @@ func Object(obj api.Object, from Reader, o Options) (string, error) {
 // PodTemplate describes a pod template as rollout history does, leaving tabs unexpanded.
 func PodTemplate(t *corev1.PodTemplateSpec, release *api.Release) string {
 	var text bytes.Buffer
-	p := &describer{Options: Options{Release: release}, out: &text}
+	p := &describer{Release: release, out: &text}
 	p.podTemplate(t)
 	return text.String()
 }
@@ -133,7 +133,7 @@ func (p *describer) annotations(title string, set map[string]string) {
 		case key == corev1.LastAppliedConfigAnnotation:
 		case len(key)+len(value)+2 > maxAnnotationLen || strings.Contains(value, "\n"):
 			lines = append(lines, key+":")
-			for _, part := range strings.Split(value, "\n") {
+			for part := range strings.SplitSeq(value, "\n") {
 				if len(part) > maxAnnotationLen-2 {
 					part = part[:maxAnnotationLen-2] + "..."
 				}

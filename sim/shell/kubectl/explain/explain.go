@@ -122,8 +122,7 @@ func fieldsOf(t reflect.Type) []Field {
 		return nil
 	}
 	var list []Field
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
 		case name == "-" || !f.IsExported():
@@ -181,8 +180,8 @@ func fieldDocsOf(t reflect.Type) map[string]string {
 		return nil
 	}
 	docs := map[string]string{}
-	for i := range t.NumField() {
-		if f := t.Field(i); f.Anonymous {
+	for f := range t.Fields() {
+		if f.Anonymous {
 			for name, text := range fieldDocsOf(elementType(f.Type)) { // any order: each iteration sets a different map key
 				docs[name] = text
 			}

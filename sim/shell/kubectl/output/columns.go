@@ -51,7 +51,7 @@ func (f *Format) newColumnPrinter(name, spec string) (Printer, error) {
 		}
 		return p, p.parseTemplateFile(string(data))
 	}
-	for _, part := range strings.Split(spec, ",") {
+	for part := range strings.SplitSeq(spec, ",") {
 		header, path, found := strings.Cut(part, ":")
 		if !found {
 			return nil, fmt.Errorf("unexpected custom-columns spec: %s, expected <header>:<json-path-expr>", part)
