@@ -2,9 +2,7 @@ package main
 
 import (
 	"bytes"
-	"compress/gzip"
 	"flag"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"mvdan.cc/sh/v3/shell"
 
+	"ksim/internal/gziptest"
 	"ksim/internal/report/layout"
 	"ksim/internal/thorough"
 	"ksim/internal/ui/cli"
@@ -68,8 +67,7 @@ func topologyComparisonOutputs(t *testing.T) map[string]string {
 	if *updateGoldenFlag {
 		require.NoError(t, os.WriteFile(recordedRunsFile, used, 0o644))
 	} else {
-		// Releases of Go compress the same text differently.
-		assert.True(t, bytes.Equal(decompress(t, studies.RecordedComparisonRuns), decompress(t, used)),
+		assert.True(t, gziptest.SameContent(t, studies.RecordedComparisonRuns, used),
 			"%s is out of date: go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update", recordedRunsFile)
 	}
 	printed := map[string]string{}
@@ -247,13 +245,4 @@ func stripWallTime(report string) string {
 		}
 	}
 	return strings.Join(lines, "\n")
-}
-
-func decompress(t *testing.T, compressed []byte) []byte {
-	t.Helper()
-	reader, err := gzip.NewReader(bytes.NewReader(compressed))
-	require.NoError(t, err)
-	text, err := io.ReadAll(reader)
-	require.NoError(t, err)
-	return text
 }

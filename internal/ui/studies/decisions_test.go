@@ -1,7 +1,6 @@
 package studies
 
 import (
-	"bytes"
 	"io"
 	"testing"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/gziptest"
 	"ksim/internal/plan/matrix"
 	"ksim/internal/plan/outage"
 	"ksim/internal/thorough"
@@ -19,7 +19,7 @@ func TestRecordingHasExactlyTheRunsOfTheDecisions(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	_, needed, err := ComputeTopologyDecisions(&cli.Streams{Err: io.Discard}, RecordedComparisonRuns)
 	require.NoError(t, err)
-	assert.True(t, bytes.Equal(RecordedComparisonRuns, needed), "see RecordedComparisonRuns for how to record them again")
+	assert.True(t, gziptest.SameContent(t, RecordedComparisonRuns, needed), "see RecordedComparisonRuns for how to record them again")
 }
 
 func TestOnlyOutagesAfterTheFailureOfOnePartAreWorstCases(t *testing.T) {
