@@ -89,7 +89,7 @@ func (c *validator) checkCluster() {
 		} else {
 			s.KubernetesVersion = release.Name()
 			if release.Minor > api.NewestVerifiedMinor && in.KubernetesVersion != "" {
-				c.warn(&in.KubernetesVersion, 0, "kubernetes: ksim knows the API of %s; its defaults, feature gates and versions of "+
+				c.warn(&in.KubernetesVersion, 0, "kubernetes: ksim knows the API of %s; its defaults, most feature gates and versions of "+
 					"etcd and CoreDNS are carried over from v1.%d", release.MinorVersion(), api.NewestVerifiedMinor)
 			}
 		}

@@ -344,8 +344,8 @@ func (m *manifestChecker) reportStrictError(message string, object reflect.Type)
 		if above := m.root.FindByFieldPath(parent); above != nil && above.Key(last) != nil {
 			node = above.Key(last)
 		}
-		knownKeys := source.JSONKeys(object, parent, func(parent reflect.Type, key string) bool {
-			return fields.ExistsInRelease(parent, key, m.release.Minor)
+		knownKeys := source.JSONKeys(object, parent, func(declaredIn reflect.Type, key string) bool {
+			return fields.ExistsInRelease(declaredIn, key, m.release.Minor)
 		})
 		if strings.HasPrefix(message, "unknown") && len(knownKeys) > 0 {
 			message += source.SuggestClosestWord(last, knownKeys) + "; allowed: " + strings.Join(source.SortWordsBySimilarity(last, knownKeys), ", ")

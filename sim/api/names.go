@@ -99,7 +99,8 @@ func ComputeHash(template *corev1.PodTemplateSpec, collisionCount *int32) string
 }
 
 // dumpForHash returns the text of an object that is hashed. The text lists every field of the type, so a release that
-// adds a field changes the hash. Fields added after v1.36 are removed when empty, so that hashes match those of v1.36.
+// adds a field changes the hash. So that hashes match those of v1.36, later fields are removed when empty, and quantities
+// are printed as in that release.
 func dumpForHash(object any) string {
 	text := unsetNewFieldStripper.Replace(dump.ForHash(object))
 	return cachedQuantityPattern.ReplaceAllStringFunc(text, cachedQuantityBeforeV138)
@@ -115,7 +116,8 @@ var cachedQuantityPattern = regexp.MustCompile(` s:\(resource\.cachedString\)\{s
 func cachedQuantityBeforeV138(field string) string {
 	match := cachedQuantityPattern.FindStringSubmatch(field)
 	digits, rest := match[1], match[2]
-	if number, err := strconv.Atoi(digits); err == nil && number%8 == 0 && len(rest) == len("Mi") && rest[1] == 'i' {
+	hasBinarySuffix := slices.Contains([]string{"Ki", "Mi", "Gi", "Ti", "Pi", "Ei"}, rest)
+	if number, err := strconv.Atoi(digits); err == nil && number%8 == 0 && hasBinarySuffix {
 		return " s:(string)"
 	}
 	return " s:(string)" + digits + rest

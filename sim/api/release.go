@@ -16,7 +16,8 @@ const (
 )
 
 // NewestVerifiedMinor is the newest release whose behavior was verified against the kubernetes/kubernetes source. For later
-// releases only the libraries were checked (tools/upstream); everything else is carried over from this release.
+// releases only the libraries (tools/upstream) and the feature gates of API fields (tools/apifields) were checked; everything else is
+// carried over from this release.
 const NewestVerifiedMinor = 37
 
 // Release describes a Kubernetes release and the behavior that distinguishes it from other releases. Values that a flag

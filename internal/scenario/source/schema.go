@@ -93,7 +93,7 @@ func structSchema(t reflect.Type) map[string]any {
 
 // JSONKeys returns the JSON field names of the struct at the given path within type t, or nil if the path does
 // not lead to a struct. It leaves out the fields for which include, given the struct and the JSON name, returns false.
-func JSONKeys(t reflect.Type, path string, include func(parent reflect.Type, key string) bool) []string {
+func JSONKeys(t reflect.Type, path string, include func(declaredIn reflect.Type, key string) bool) []string {
 	for _, name := range strings.FieldsFunc(path, func(r rune) bool { return r == '.' || r == '[' }) {
 		t = elementType(t)
 		field, found := reflect.StructField{}, false

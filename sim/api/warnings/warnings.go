@@ -8,6 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -169,12 +170,16 @@ func eachContainer(spec *corev1.PodSpec, at *field.Path, do func(*corev1.Contain
 	}
 }
 
+// hasFraction reports whether a quantity that is not negative is less than its Value, which rounds up to a whole number. MilliValue
+// cannot tell that, because it overflows at about 10P.
+func hasFraction(quantity resource.Quantity) bool { return quantity.CmpInt64(quantity.Value()) < 0 }
+
 func warnContainer(release *api.Release, c *corev1.Container, at *field.Path, warn warnFunc) {
 	for _, list := range []struct {
 		name   string
 		values corev1.ResourceList
 	}{{"limits", c.Resources.Limits}, {"requests", c.Resources.Requests}} {
-		if value, ok := list.values[corev1.ResourceMemory]; ok && value.CmpInt64(value.Value()) < 0 { // Value rounds up
+		if value, ok := list.values[corev1.ResourceMemory]; ok && hasFraction(value) {
 			warn(at.Child("resources", list.name).Key(string(corev1.ResourceMemory)),
 				"fractional byte value %q is invalid, must be an integer", value.String())
 		}

@@ -34,11 +34,12 @@ func (q *request) normalize(obj, old api.Object) error {
 }
 
 // dropDisabledFromPatched removes from a patched object the fields that are feature-gated off or do not exist in this release. The
-// latter are subject to field validation, like any unknown field. This includes an apply that creates the object. For other
-// requests, such fields are dropped when the body is decoded. Nothing is removed if the stored object already has such fields.
+// latter are subject to field validation, like any unknown field. For other requests, such fields are dropped when the body is
+// decoded. Nothing is removed if the stored object already has such fields.
 func (q *request) dropDisabledFromPatched(obj, old api.Object) error {
 	minor := q.server.release.Minor
-	if q.Verb != api.Patch && !q.isApply() || old != nil && hasDisabledFields(old, minor) {
+	isPatched := q.Verb == api.Patch || q.isApply() // a server-side apply that creates its object has the verb Create
+	if !isPatched || old != nil && hasDisabledFields(old, minor) {
 		return nil
 	}
 	var unknown []error

@@ -80,6 +80,7 @@ func checkHereDocumentsAreClosed(file *syntax.File) error {
 	return nil
 }
 
+// quoteRemover turns the word after <<, such as 'END', into the line that closes the here-document.
 var quoteRemover = strings.NewReplacer(`"`, "", "'", "", `\`, "")
 
 var trailingIdentifierPattern = regexp.MustCompile(`[A-Za-z_]\w*$`)
