@@ -131,9 +131,9 @@ func (n *narrator) addEvictionWaitStep(events []*sim.Event) {
 	}
 	toleration := func(p *story.PodLifecycle) float64 {
 		if strings.Contains(events[0].Name, "not-ready") {
-			return p.NotReadyToleration.Seconds()
+			return p.NotReadyToleration(last(events).T).Seconds()
 		}
-		return p.UnreachableToleration.Seconds()
+		return p.UnreachableToleration(last(events).T).Seconds()
 	}
 	waiting := applicationPods(filter(n.podsOn(nodes, from), func(p *story.PodLifecycle) bool {
 		return toleration(p) > 0 && toleration(p) < story.NeverTime.Seconds()
@@ -215,10 +215,11 @@ func (n *narrator) addReady(events []*sim.Event) {
 	isInTime := true
 	for _, node := range nodes {
 		away := n.lastAbsence(node, d.at)
+		leftAt := n.run.Start.Add(toDuration(away.from))
 		for _, p := range n.podsOn([]string{node}, away.from) {
 			if !p.IsSystemPod() && kindOf(p.Owner) != "daemonset" {
 				pods = append(pods, p)
-				isInTime = isInTime && away.length() < p.UnreachableToleration.Seconds()
+				isInTime = isInTime && away.length() < p.UnreachableToleration(leftAt).Seconds()
 			}
 		}
 	}

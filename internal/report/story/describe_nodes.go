@@ -282,7 +282,7 @@ func (r *runIndex) describeEvictionDeadline(s *TimelineEntry, e *sim.Event, afte
 		subject = "the pods on " + NamesOrCount(filter(nodes, func(node string) bool { return effects.nodes[node] }))
 	}
 	toleratesOnlyOneTaintForever := func(p *PodLifecycle) bool {
-		return (p.NotReadyToleration == tolerateForever) != (p.UnreachableToleration == tolerateForever)
+		return (p.NotReadyToleration(e.T) == tolerateForever) != (p.UnreachableToleration(e.T) == tolerateForever)
 	}
 	switch {
 	case len(waits)+effects.earlierTimerCount == 0:
@@ -343,7 +343,7 @@ func (r *runIndex) addEffectsOfTaint(effects *taintEffects, e *sim.Event) {
 	before := e.T.Add(-time.Second) // The controller can react to the new taint before its event is emitted.
 	hadOtherTaint := r.isTaintedAt(node, before) && !r.replacesOtherTaint(e) && !r.repeatsTaint(e)
 	for _, p := range r.podsOn([]string{node}, e.T) {
-		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
+		wait := r.tolerationOfTaint(p, strings.TrimSuffix(e.Name, ":NoExecute"), e.T)
 		lostAt, _ := r.notReadySince(p.Node, e.T)
 		switch {
 		case p.MarkedForDeletionAt <= e.T || r.isEvictionUnderWay(p, e.T) || p.finishedAt != 0 && p.finishedAt < lostAt:
@@ -475,10 +475,10 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	var fates namesByKey[string]
 	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
 		name, owner := m.ObjectLabel(p.Name), objectKind(p.Owner)
-		toleration := p.tolerationOf(cmp.Or(taints[p.Node], corev1.TaintNodeUnreachable))
 		// Compare with the evictions on the pod's own node, because those on the entry's other nodes can be minutes later.
 		evictionTime := cmp.Or(lastEvictionByNode[p.Node], s.lastEventTime())
 		batchEnd := evictionTime.Add(evictionBatchWindow)
+		toleration := m.tolerationOfTaint(p, cmp.Or(taints[p.Node], corev1.TaintNodeUnreachable), evictionTime)
 		forever := toleration == tolerateForever
 		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
 		if forever && m.isEvictedByTaint(p) && m.hasEvictionTimer(p, s.lastEventTime(), s.lastEventTime()) {

@@ -893,8 +893,8 @@ func (r *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time,
 	// a kubelet without containerd is NotReady, but its pods keep running
 	case !r.isOnLostNode(p, now) || r.isServing(p, now):
 		return 0, ""
-	case node.State == NodeNotReady && p.NotReadyToleration == tolerateForever,
-		node.State != NodeNotReady && p.UnreachableToleration == tolerateForever:
+	// A timer can outlive the toleration or the taint that started it.
+	case p.tolerationOfNodeState(node.State, now) == tolerateForever && !r.hasEvictionTimer(p, now, now):
 		return node.Time, "is not evicted from " + p.Node + ", which is NotReady: the taint is tolerated forever"
 	}
 	return node.Time, r.evictionBlocker(p, now)

@@ -135,7 +135,7 @@ func (r *runIndex) countPodsDueForEviction() int {
 		case isTainted[p.Node]:
 			return r.hasEvictionTimer(p, end, end)
 		case state == NodeNotReady || state == NodeUnknown:
-			return p.willBeEvictedIfNodeStays(state) && r.evictionBlocker(p, end) == "" && !r.isInUnhealthyZone(p.Node, end)
+			return p.willBeEvictedIfNodeStays(state, end) && r.evictionBlocker(p, end) == "" && !r.isInUnhealthyZone(p.Node, end)
 		}
 		return false
 	}))

@@ -109,7 +109,7 @@ func (r *runIndex) describeNodeOfPod(p *PodLifecycle, now sim.Time) (what string
 	what = "is on " + p.Node + ", which is NotReady"
 	limit := r.evictionLimitAt(p.Node, now)
 	switch blocker := r.evictionBlocker(p, now); {
-	case !p.willBeEvictedIfNodeStays(state):
+	case !p.willBeEvictedIfNodeStays(state, now):
 	case blocker != "":
 		what = blocker
 	case r.At(LeaderChange, "kube-controller-manager", now).Leaderless():

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim"
 	"ksim/sim/cluster/truth"
@@ -23,7 +24,8 @@ func TestDiagnoseReportsPermanentPodLoss(t *testing.T) {
 	agent := life("agent-x", "daemonset/default/agent", "agent", "Running", true)
 	// this pod runs on a node whose containerd has stopped
 	runs := life("log-x", "daemonset/default/log", "log", "Running", true)
-	runs.Node, runs.UnreachableToleration = "worker-2", tolerateForever
+	runs.Node = "worker-2"
+	runs.tolerationChanges = tolerating(corev1.TaintNodeUnreachable, nil)
 	run := &RunRecord{Duration: time.Minute, Pods: []*PodLifecycle{failed, agent, runs},
 		Changes: []StateChange{
 			{Kind: NodeChange, Name: "worker-1", State: NodeReady},

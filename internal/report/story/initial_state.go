@@ -352,29 +352,6 @@ func NodeReadyState(node *corev1.Node) State {
 	return NodeUnknown
 }
 
-// tolerateForever is the toleration time of a pod whose toleration has no tolerationSeconds.
-const tolerateForever = time.Duration(1<<63 - 1)
-
-// tolerationTime returns how long a pod may stay on a node that has the given NoExecute taint.
-func tolerationTime(pod *corev1.Pod, taint string) time.Duration {
-	return durationOfToleration(api.FindToleration(pod.Spec.Tolerations, &corev1.Taint{Key: taint, Effect: corev1.TaintEffectNoExecute}))
-}
-
-// durationOfToleration returns how long a toleration lasts. t may be nil.
-func durationOfToleration(t *corev1.Toleration) time.Duration {
-	switch {
-	case t == nil:
-		return 0
-	case t.TolerationSeconds == nil:
-		return tolerateForever
-	}
-	d := time.Duration(max(*t.TolerationSeconds, 0)) * time.Second
-	if d < 0 { // A huge tolerationSeconds overflows. It does so in the taint eviction controller too, which treats a negative duration as no limit.
-		return tolerateForever
-	}
-	return d
-}
-
 // objectKind returns the kind in a trace object name: "pod" for pod/default/web-1.
 func objectKind(object string) string {
 	k, _, _ := strings.Cut(object, "/")

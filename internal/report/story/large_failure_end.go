@@ -80,7 +80,7 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 			return true
 		}
 		isLost := node.State == NodeUnknown || node.State == NodeNotReady
-		if isLost && p.willBeEvictedIfNodeStays(node.State) && m.isEvictionStillToBegin(node, taint, leader, evictionsHalted) {
+		if isLost && p.willBeEvictedIfNodeStays(node.State, end) && m.isEvictionStillToBegin(node, taint, leader, evictionsHalted) {
 			return true
 		}
 	}
@@ -163,16 +163,13 @@ func isPositive(number json.Number) bool {
 	return err == nil && value > 0
 }
 
-// willBeEvictedIfNodeStays reports whether the pod will eventually be evicted if its node stays in nodeState, which is NodeUnknown or
-// NodeNotReady.
-func (p *PodLifecycle) willBeEvictedIfNodeStays(nodeState State) bool {
+// willBeEvictedIfNodeStays reports whether the pod, as it is at time t, will eventually be evicted if its node stays in nodeState, which
+// is NodeUnknown or NodeNotReady.
+func (p *PodLifecycle) willBeEvictedIfNodeStays(nodeState State, t sim.Time) bool {
 	if owner := objectKind(p.Owner); owner == "daemonset" || owner == "node" {
 		return false
 	}
-	if nodeState == NodeNotReady {
-		return p.NotReadyToleration < tolerateForever
-	}
-	return p.UnreachableToleration < tolerateForever
+	return p.tolerationOfNodeState(nodeState, t) < tolerateForever
 }
 
 // maxDetectionTime returns how long the API may take to show the effect of a fault or a repair. A heuristic: the sum of

@@ -233,9 +233,7 @@ type PodLifecycle struct {
 	waitKind            podWaitKind // classifies WaitReason
 	hasMountableVolumes bool        // the pod has volumes that can fail to mount, not just its token
 	MountsPVC           bool        // a container uses a PVC; the kubelet does not wait for volumes that no container uses
-	// How long the pod tolerates the unreachable and not-ready taints; tolerateForever if there is no limit.
-	UnreachableToleration, NotReadyToleration time.Duration
-	tolerations                               []corev1.Toleration // shared with the pod object
+	tolerationChanges   []tolerationChange
 
 	CreatedAt, ScheduledAt, ReadyAt, MarkedForDeletionAt, RemovedAt sim.Time
 	// when the pod reached a terminal phase, as after a kubelet eviction; 0 if it has not, or if it is a Job's pod that succeeded
@@ -340,23 +338,6 @@ type PodStatusChange struct {
 	Ready  bool   // the pod is ready and receives traffic
 }
 
-// tolerationOf returns how long the pod tolerates the NoExecute taint with the given key. Events do not record a taint's value, so the
-// toleration is assumed to match it.
-func (p *PodLifecycle) tolerationOf(key string) time.Duration {
-	switch key {
-	case corev1.TaintNodeUnreachable:
-		return p.UnreachableToleration
-	case corev1.TaintNodeNotReady:
-		return p.NotReadyToleration
-	}
-	for _, t := range p.tolerations {
-		if (t.Key == "" || t.Key == key) && (t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute) {
-			return durationOfToleration(&t)
-		}
-	}
-	return 0
-}
-
 // lastStatus returns the pod's most recent status.
 func (p *PodLifecycle) lastStatus() PodStatusChange { return p.StatusChanges[len(p.StatusChanges)-1] }
 
@@ -406,6 +387,7 @@ type Recorder struct {
 	statefulSetSpecs   statefulSetSpecHistory
 	replicas           replicasHistory
 	nodeZones          nodeZoneHistory
+	taintValues        taintValueHistory
 	etcdRestores       []etcdRestore
 }
 
@@ -417,7 +399,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
 		scenario: run.Scenario, kernel: run.Kernel, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
 		controllers: map[string]*metav1.OwnerReference{}, statefulSetSpecs: statefulSetSpecHistory{}, replicas: replicasHistory{},
-		nodeZones: nodeZoneHistory{}}
+		nodeZones: nodeZoneHistory{}, taintValues: taintValueHistory{}}
 	r.faultGenerations = make([]uint64, len(r.initialSnapshot.Machines))
 	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
@@ -605,6 +587,7 @@ func (r *Recorder) onNodeChange(key string, object api.Object) {
 			continue
 		}
 		key := nodeTaint{node.Name, t.Key}
+		r.taintValues.record(key, t.Value, r.now)
 		if !r.started && !strings.HasPrefix(t.Key, "node.kubernetes.io/") {
 			r.initialTaints[key] = true
 		}
@@ -628,11 +611,9 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 		return
 	}
 	if p == nil {
-		p = &PodLifecycle{Name: api.TraceObjectName(pod), CreatedAt: now, ScheduledAt: neverHappenedTime, ReadyAt: neverHappenedTime, MarkedForDeletionAt: neverHappenedTime, RemovedAt: neverHappenedTime,
-			UnreachableToleration: tolerationTime(pod, corev1.TaintNodeUnreachable), NotReadyToleration: tolerationTime(pod, corev1.TaintNodeNotReady)}
+		p = &PodLifecycle{Name: api.TraceObjectName(pod), CreatedAt: now, ScheduledAt: neverHappenedTime, ReadyAt: neverHappenedTime, MarkedForDeletionAt: neverHappenedTime, RemovedAt: neverHappenedTime}
 		r.recordOwner(p, pod)
 		p.isMirror = metav1.HasAnnotation(pod.ObjectMeta, corev1.MirrorPodAnnotationKey)
-		p.tolerations = pod.Spec.Tolerations
 		p.schedulerName = pod.Spec.SchedulerName
 		p.uid = pod.UID
 		p.hasMountableVolumes = slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
@@ -656,6 +637,7 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 	p.Node = pod.Spec.NodeName
+	p.recordTolerations(pod, now)
 	p.Running = slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		return c.State.Running != nil
 	})
@@ -710,6 +692,7 @@ func (r *Recorder) FillRunRecord(run *RunRecord) {
 	run.statefulSetSpecs = maps.Clone(r.statefulSetSpecs)
 	run.replicas = maps.Clone(r.replicas)
 	run.nodeZones = maps.Clone(r.nodeZones)
+	run.taintValues = maps.Clone(r.taintValues)
 	run.etcdRestores = r.etcdRestores
 	r.recordVolumeWaits()
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)

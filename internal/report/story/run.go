@@ -111,6 +111,7 @@ type RunRecord struct {
 	statefulSetSpecs   statefulSetSpecHistory
 	replicas           replicasHistory
 	nodeZones          nodeZoneHistory
+	taintValues        taintValueHistory
 	etcdRestores       []etcdRestore
 }
 

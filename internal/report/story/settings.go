@@ -47,7 +47,10 @@ func (r *RunRecord) overriddenWait(name string) (wait time.Duration, isOverridde
 		return 0, false
 	}
 	// The default applies to a pod even if its node returns before the pod is evicted.
-	usesDefault := func(p *PodLifecycle) bool { return !p.IsSystemPod() && p.UnreachableToleration == configured }
+	end := r.Start.Add(r.Duration)
+	usesDefault := func(p *PodLifecycle) bool {
+		return !p.IsSystemPod() && p.UnreachableToleration(end) == configured
+	}
 	if name == "tolerationSeconds" && slices.ContainsFunc(r.Pods, usesDefault) {
 		return 0, false
 	}

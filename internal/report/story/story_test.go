@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 
 	"ksim/internal/golden"
 	"ksim/internal/report/layout"
@@ -20,11 +21,11 @@ import (
 func nodeFailureRun() *RunRecord {
 	web := func(name, node string) *PodLifecycle {
 		return &PodLifecycle{Name: "pod/default/web-7c9d-" + name, Node: node, Owner: "replicaset/default/web-7c9d",
-			Workload: "web", UnreachableToleration: 300 * time.Second}
+			Workload: "web", tolerationChanges: tolerating(corev1.TaintNodeUnreachable, new(int64(300)))}
 	}
 	agent := func(name, node string) *PodLifecycle {
 		return &PodLifecycle{Name: "pod/default/agent-" + name, Node: node, Owner: "daemonset/default/agent",
-			Workload: "agent", UnreachableToleration: tolerateForever}
+			Workload: "agent", tolerationChanges: tolerating(corev1.TaintNodeUnreachable, nil)}
 	}
 	run := &RunRecord{
 		Name: "node-failure", Title: "A worker dies; six minutes later its pods are replaced elsewhere",
@@ -35,7 +36,7 @@ func nodeFailureRun() *RunRecord {
 		Before: &Snapshot{Etcd: truth.Etcd{Leader: "cp-2"}},
 		Pods: []*PodLifecycle{web("x2k9p", "worker-1"), web("aaaaa", "worker-2"), web("bbbbb", "worker-3"),
 			web("ccccc", "worker-4"), {Name: "pod/default/lonely", Node: "worker-1", Workload: "lonely",
-				UnreachableToleration: 300 * time.Second},
+				tolerationChanges: tolerating(corev1.TaintNodeUnreachable, new(int64(300)))},
 			agent("k4f2z", "worker-1"), agent("22222", "worker-2"), agent("33333", "worker-3"),
 			agent("44444", "worker-4")},
 		Steps: []runner.StepResult{{Name: "worker-1 loses power", Command: "fault crash worker-1", T: time.Minute},
@@ -300,4 +301,9 @@ func TestSeveralWinnersAreNotElectedTogether(t *testing.T) {
 func TestProcessFaultUsesMachineAsSubject(t *testing.T) {
 	assert.Equal(t, "cp-2", objectNameOfEvent(nil, &sim.Event{Level: sim.LevelFault, Object: "process/cp-2/kube-scheduler"}))
 	assert.Equal(t, "", objectNameOfEvent(nil, &sim.Event{Level: sim.LevelFault, Object: "network/zone-a"}), "it names all")
+}
+
+// tolerating returns the history of a pod that has always had one toleration. If seconds is nil, it has no time limit.
+func tolerating(taintKey string, seconds *int64) []tolerationChange {
+	return []tolerationChange{{tolerations: []corev1.Toleration{{Key: taintKey, TolerationSeconds: seconds}}}}
 }

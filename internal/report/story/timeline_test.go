@@ -24,9 +24,9 @@ func TestPodWaitsForItsNodeOnlyIfItToleratesThatNodesTaint(t *testing.T) {
 		return what
 	}
 	const stays = "is not evicted from worker-1, which is NotReady: the taint is tolerated forever"
-	assert.Equal(t, stays, waitOf(&PodLifecycle{UnreachableToleration: tolerateForever}, NodeUnknown))
-	assert.Equal(t, stays, waitOf(&PodLifecycle{NotReadyToleration: tolerateForever}, NodeNotReady))
-	assert.Empty(t, waitOf(&PodLifecycle{UnreachableToleration: tolerateForever}, NodeNotReady))
+	assert.Equal(t, stays, waitOf(&PodLifecycle{tolerationChanges: tolerating(corev1.TaintNodeUnreachable, nil)}, NodeUnknown))
+	assert.Equal(t, stays, waitOf(&PodLifecycle{tolerationChanges: tolerating(corev1.TaintNodeNotReady, nil)}, NodeNotReady))
+	assert.Empty(t, waitOf(&PodLifecycle{tolerationChanges: tolerating(corev1.TaintNodeUnreachable, nil)}, NodeNotReady))
 }
 
 func TestElectionJustAfterAHealIsListedAfterIt(t *testing.T) {
