@@ -389,6 +389,9 @@ func (c *validator) checkMachineDisks(in *ClusterSection, s *spec.ClusterSpec) {
 		}
 		disk := c.checkDisk(entry.Disk, s.FsyncLatency)
 		s.Servers[i].Disk = &disk
+		if !s.Servers[i].HasRole(spec.RoleEtcd) {
+			c.warnAt(c.NodeOf(entry.Disk), "disk: %s has no etcd member, and a slow disk delays no other component in ksim", entry.Name)
+		}
 	}
 	hasOwnFsync := func(m spec.Machine) bool {
 		return slices.ContainsFunc(in.Machines, func(entry Machine) bool {

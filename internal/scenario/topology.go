@@ -30,6 +30,8 @@ type Topology struct {
 	AvailabilityPolicy *availability.DowntimePolicy
 	// HasWorkloads is true if the topology is the cluster of a scenario that has manifests, which are not a part of it.
 	HasWorkloads bool
+	// Warnings holds the likely mistakes in the topology's file, such as settings that have no effect.
+	Warnings []source.Problem
 }
 
 // Release returns the Kubernetes release of the topology.
@@ -251,6 +253,7 @@ func (c *validator) checkTopologyFile(root *source.Node) (*Topology, error) {
 	}
 	t.Title = c.Title
 	t.Spec = c.Spec
+	t.Warnings = c.Warnings
 	t.Value = source.ParamValueFromYAML(root.Get("cluster").ResolveAllParams()).Text
 	return t, nil
 }

@@ -71,6 +71,7 @@ func (o *TopologyShowOptions) Do(s *cli.Streams, args []string) error {
 	}
 	var all []*story.Topology
 	for _, t := range topologies {
+		cli.Warn(s.Err, t.Warnings)
 		all = append(all, story.TopologyOf(t.Name, t.Title, t.Spec))
 	}
 	if o.Output == "json" {

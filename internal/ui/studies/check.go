@@ -166,6 +166,7 @@ func (o *CheckOptions) loadScenarios(s *cli.Streams, words []string) ([]cli.Scen
 		in := &loaded[i]
 		in.Warnings = slices.Concat(in.Warnings, in.SpoofableGradeWarnings())
 		cli.Warn(s.Err, in.Warnings)
+		s.NoteAssumptions(in.Scenario)
 	}
 	return loaded, nil
 }

@@ -30,7 +30,7 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 		return fmt.Errorf("--experiment: want one scenario, but got %d", len(loaded))
 	}
 	in := loaded[0]
-	cli.Warn(s.Err, in.WarningsBesidesNotices())
+	s.WarnAboutScenario(in.Scenario)
 	s.NoteAssumptions(in.Scenario)
 	runs := make([]*experiment.RecordedRun, experiment.DefaultSeedCount)
 	if given("runs") {
