@@ -9,6 +9,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
@@ -32,6 +33,10 @@ func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits
 		}
 		podsOf[key] = append(podsOf[key], pod)
 	}
+	budgetsByNamespace := map[string][]*policyv1.PodDisruptionBudget{}
+	for _, budget := range objectsOfType[*policyv1.PodDisruptionBudget](d.objectStore) {
+		budgetsByNamespace[budget.Namespace] = append(budgetsByNamespace[budget.Namespace], budget)
+	}
 	all := map[api.WorkloadKey]*api.PodEdits{}
 	for _, key := range workloads {
 		pods, name := podsOf[key], key.Key.String()
@@ -43,6 +48,9 @@ func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits
 		case key.Kind == "DaemonSet": // Skip DaemonSets: their controller modifies pods itself, and never moves them to other nodes.
 		case d.hasControllerInFiles(newest):
 			d.inferAdmissionEdits(edits, template, newest, pods, notes)
+			for _, pod := range pods {
+				noteBudgetsOfAddedLabels(budgetsByNamespace[pod.Namespace], d.templateOf(pod), pod, notes)
+			}
 		case key.Kind == "Deployment": // The ReplicaSet is missing, so the pod may come from an older template. Only report the differences.
 			differences := &caveatSet{}
 			d.inferAdmissionEdits(&api.PodEdits{}, template, newest, pods, differences)
@@ -137,10 +145,7 @@ func (d *Dump) inferAdmissionEdits(edits *api.PodEdits, template *corev1.PodSpec
 		notes.add("some pods stay on a lost node for a time (tolerationSeconds) that neither their template nor a flag of the API server "+
 			"explains (%s); new pods get the default", workload)
 	}
-	if template.Affinity == nil && pod.Affinity != nil || len(pod.TopologySpreadConstraints) > len(template.TopologySpreadConstraints) {
-		notes.add("some pods have affinities or spread constraints that their template lacks (%s); their replacements lack them too",
-			workload)
-	}
+	noteUncopiedSettings(template, pod, workload, notes)
 }
 
 // injectedContainers returns the containers that a template lacks, reduced to what decides their size and when they are ready.
