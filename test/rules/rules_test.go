@@ -273,7 +273,7 @@ var architectureLayers = []string{
 	"scenarios", "docs", "internal/scenario", "internal/teach", "internal/plan", "internal/host", "internal/testheap",
 	"internal/load", "internal/report", rootPackageDir, "internal/plan/change", "internal/plan/matrix", "internal/plan/review",
 	"internal/live", "internal/ui/cli", "internal/teach/grading", "internal/ui",
-	"simtest", "cmd", "test/conformance", "tools/realapi",
+	"simtest", "cmd", "test/conformance", "tools/realapi", "tools/oldkubectl",
 }
 
 // forbiddenImports lists imports that the layers would allow but that are still banned. Each entry holds the importing

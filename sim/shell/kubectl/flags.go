@@ -42,10 +42,10 @@ const noEffectDeprecationNotice = "has no effect and will be removed in the futu
 
 var versionedFlags = [...]versionedFlag{
 	{name: "record", deprecatedSinceMinor: 22, deprecationNotice: "--record will be removed in the future"},
-	{verb: "autoscale", name: "cpu-percent", deprecatedSinceMinor: 35, deprecationNotice: "Use --cpu with percentage or " +
+	{verb: "autoscale", name: "cpu-percent", deprecatedSinceMinor: 34, deprecationNotice: "Use --cpu with percentage or " +
 		"resource quantity format (e.g., '70%' for utilization or '500m' for milliCPU)."},
-	{verb: "autoscale", name: "cpu", firstMinor: 35},
-	{verb: "autoscale", name: "memory", firstMinor: 35},
+	{verb: "autoscale", name: "cpu", firstMinor: 34},
+	{verb: "autoscale", name: "memory", firstMinor: 34},
 	{verb: "debug", name: "keep-annotations", firstMinor: 31},
 	{verb: "debug", name: "keep-init-containers", firstMinor: 31},
 	{verb: "debug", name: "keep-labels", firstMinor: 31},
@@ -160,6 +160,26 @@ func (k *kubectl) parseFlags(args []string) error {
 		k.changeCauseCommandLine = "kubectl " + program.JoinArgs(append([]string{k.verb}, k.flags.Args()...)) + given
 	}
 	return err
+}
+
+// reportNewerSyntax gives a notice if the command, or one of the flags that were given, came after this kubectl's release. They are not
+// refused, so that a scenario can still set itself up when it is run with an older release.
+func (k *kubectl) reportNewerSyntax() {
+	report := func(name string) {
+		k.Env.Machine.ReportUnmodeled(fmt.Sprintf("%s is accepted, although kubectl v1.%d does not have it", name, k.clientMinor()),
+			"a real one fails")
+	}
+	if k.command.IsMissingIn(k.clientMinor()) {
+		if k.verb != "debug" { // runDebug refuses, as the real kubectl does.
+			report(k.command.Path)
+		}
+		return
+	}
+	k.flags.Visit(func(flag *pflag.Flag) {
+		if k.command.LacksFlagIn(flag.Name, k.clientMinor()) {
+			report(k.command.Path + " --" + flag.Name)
+		}
+	})
 }
 
 // checkIneffectiveFlags emits a notice if --match-server-version or --profile is set, because they have no effect in ksim. It returns an

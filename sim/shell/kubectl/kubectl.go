@@ -99,6 +99,7 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 		k.printHelp()
 		return 0
 	}
+	k.reportNewerSyntax()
 	for _, name := range []string{"v", "vmodule"} {
 		if k.hasFlag(name) && k.flags.Lookup(name).Value.String() != "0" {
 			return k.Refusef(1, "error: --%s of kubectl is not modelled by ksim: there is no verbose log", name)

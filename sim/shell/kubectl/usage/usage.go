@@ -10,7 +10,8 @@ import (
 )
 
 // Models the tree of commands of kubectl (pkg/cmd/cmd.go, v0.36), which tools/upstream generates from the kubectl
-// library. Leaves out: the wording of older releases.
+// library. Leaves out: the wording of older releases. A command or flag that an older kubectl lacks may work all the same, with a
+// notice. Those notices come from real programs of v1.17 to v1.34, so what was added up to v1.17 gives none.
 
 var (
 	// commandTree has one line per command, followed by an indented line for each of its flags.
@@ -22,6 +23,10 @@ var (
 	// laterReleaseFlags lists the flags added after ksim's default release. Each line holds the minor version, a tab and the flag.
 	//go:embed later.txt
 	laterReleaseFlags string
+	// missingInOlderReleases lists the commands and flags that older kubectl programs lack. Each line holds the newest minor version that
+	// is known to lack one, a tab and its name.
+	//go:embed missing.txt
+	missingInOlderReleases string
 )
 
 // Command is a kubectl command or subcommand.
@@ -74,6 +79,27 @@ func (c *Command) FlagAddedByRelease(flag string, minor int) bool {
 		addedIn, name, _ := strings.Cut(strings.TrimSpace(line), "\t")
 		if n, _ := strconv.Atoi(addedIn); n <= minor && (name == c.Path+" --"+flag || name == "kubectl --"+flag) {
 			return true
+		}
+	}
+	return false
+}
+
+// IsMissingIn reports whether the kubectl of a minor version is known to lack the command.
+func (c *Command) IsMissingIn(minor int) bool { return isMissingIn(c.Path, minor) }
+
+// LacksFlagIn reports whether the kubectl of a minor version is known to lack a flag of the command, or a global flag.
+func (c *Command) LacksFlagIn(flag string, minor int) bool {
+	if c.Flag(flag) == nil {
+		return isMissingIn("kubectl --"+flag, minor)
+	}
+	return isMissingIn(c.Path+" --"+flag, minor)
+}
+
+func isMissingIn(name string, minor int) bool {
+	for line := range strings.Lines(missingInOlderReleases) {
+		if number, found := strings.CutSuffix(strings.TrimSpace(line), "\t"+name); found {
+			newestWithout, _ := strconv.Atoi(number) // cannot fail: the table is generated
+			return minor <= newestWithout
 		}
 	}
 	return false
