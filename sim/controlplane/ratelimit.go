@@ -68,7 +68,7 @@ func newLimiter(scope *sim.Scope, limit RateLimit) *clientRateLimiter {
 
 // takeToken takes a token and returns how long the request must wait for it.
 func (l *clientRateLimiter) takeToken(r *api.Request) time.Duration {
-	if l.settling.On {
+	if l.settling.liftsRateLimitOf(r) {
 		return 0
 	}
 	bucket := l.sharedBucket

@@ -118,3 +118,34 @@ func TestASettledStartWarnsAboutPodsThatAreNotReadyYet(t *testing.T) {
 		assert.Equal(t, warns, strings.Contains(fmt.Sprint(run.StartWarnings), "running but not ready: pod/default/slow"), seconds)
 	}
 }
+
+func TestASettledStartWarnsAboutJobsWhosePodsAreGone(t *testing.T) {
+	const job = `{apiVersion: batch/v1, kind: Job, metadata: {name: %s},
+		spec: {%s, template: {spec: {restartPolicy: Never, containers: [{name: c, image: busybox, command: [sleep, "%d"]}]}}}}`
+	manifests := []string{
+		fmt.Sprintf(job, "deleted", "ttlSecondsAfterFinished: 0", 5),
+		fmt.Sprintf(job, "late", "activeDeadlineSeconds: 5", 600),
+		fmt.Sprintf(job, "running", "activeDeadlineSeconds: 600", 600),
+	}
+	run := simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", manifests, "1s true")
+	warnings := fmt.Sprint(run.StartWarnings)
+	assert.Contains(t, warnings, "job/default/deleted")
+	assert.Contains(t, warnings, "job/default/late")
+	assert.NotContains(t, warnings, "job/default/running")
+}
+
+// At the usual rate limits, a DaemonSet has its pods long before a Deployment that was applied just before it has filled a node.
+func TestInASettledStartADaemonSetGetsItsPodsBeforeADeploymentFillsTheNodes(t *testing.T) {
+	const workload = `{apiVersion: apps/v1, kind: %[1]s, metadata: {name: %[2]s}, spec: {%[3]s selector: {matchLabels: {app: %[2]s}},
+		template: {metadata: {labels: {app: %[2]s}}, spec: {containers: [{name: c, image: nginx, resources: {requests: {cpu: "1"}}}]}}}}`
+	manifests := []string{fmt.Sprintf(workload, "Deployment", "web", "replicas: 400,"), fmt.Sprintf(workload, "DaemonSet", "agent", "")}
+	run := simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", manifests,
+		"1s kubectl get daemonset agent -o jsonpath={.status.numberReady}")
+	assert.Equal(t, "99", run.Steps[0].Stdout)
+}
+
+func TestTheMirrorPodsOfADeletedNodeAreNamed(t *testing.T) {
+	run := simulatedRun(t, "duration: 90s\ncluster: {controlPlanes: 3, workers: 1}", nil,
+		"1s fault crash cp-1; kubectl --server https://cp-2:6443 delete node cp-1")
+	assert.Regexp(t, `kube-scheduler[^:]*: deleted without grace`, timelineOf(run))
+}

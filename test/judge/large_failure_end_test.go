@@ -84,6 +84,8 @@ func TestCountsAreNotSaidToBeChangingIfThatIsOnlyPossible(t *testing.T) {
 			`.spec.template.spec.readinessGates = [{"conditionType": "example.com/never"}]`) +
 			`{at: 10s, run: 'kubectl taint nodes ` + zoneAWorkers + ` x=y:NoExecute'}`, 2 * time.Minute},
 		{"no standby controller manager is left", `{at: 10s, run: fault crash zone/a cp-2 cp-3}`, 30 * time.Second},
+		{"isolated nodes have rebooted", `{at: 1s, run: 'fault isolate ` + zoneAWorkers + `'}, ` +
+			`{at: 2m, run: 'fault reboot ` + zoneAWorkers + ` --for 10s'}`, 4 * time.Minute},
 		{"a drain has just become blocked", createWorkload(36, `.spec.template.spec.containers[0].resources.requests.cpu = "3"`) +
 			`{at: 2s, run: kubectl create pdb db --selector app=db --max-unavailable 1}, ` +
 			`{at: 20s, background: true, run: 'kubectl drain --ignore-daemonsets ` + zoneAWorkers + `'}`, 2 * time.Minute},
@@ -96,6 +98,12 @@ func TestCountsAreNotSaidToBeChangingIfThatIsOnlyPossible(t *testing.T) {
 			assert.Contains(t, short.Unfinished, "may not be final")
 		})
 	}
+}
+
+func TestAControllerManagerWithoutLeaderElectionNoticesNothingWhileTheAPIIsDown(t *testing.T) {
+	const steps = `{at: 10s, run: fault crash zone/a zone/b}`
+	run, report := reportOf(t, largeFailureScenarioLasting(t, 4*time.Minute, `leader-elect: "false"`, steps), 1)
+	assert.Contains(t, story.DescribeLargeFailure(run).Unfinished, "may not be final", report)
 }
 
 func TestTheReportDoesNotAdviseALongerRunIfNothingCanChange(t *testing.T) {

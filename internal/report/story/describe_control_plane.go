@@ -473,6 +473,8 @@ func (t *TimelineEntry) eventText(e *sim.Event) (name, text string) {
 		return "", InflectForCount(1, p.Fault)
 	case objectKind(e.Object) == "pod" && objectBaseName(t.Who) != name && part == name:
 		return name, text
+	case objectKind(e.Object) == "pod" && part != name && !strings.Contains(text, part) && !strings.Contains(text, displayName(part)):
+		return part, text
 	}
 	return "", text
 }

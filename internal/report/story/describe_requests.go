@@ -25,8 +25,10 @@ func outageTimelineEntries(m *runIndex) []*TimelineEntry {
 			entries = append(entries, newTrafficEntry(probe, silent.From, Line{ToneFailure, text}))
 		}
 		for outage := range elementPointers(probe.Outages) {
+			isTotal := slices.ContainsFunc(OutagePhases(probe, outage), func(p OutagePhase) bool { return p.State == AllRequestsFail })
 			for _, entry := range m.describeOutage(probe, outage) {
 				entry.outage = outage
+				entry.isTotalOutage = isTotal
 				entries = append(entries, entry)
 			}
 		}

@@ -34,9 +34,10 @@ const autoscalerController = "horizontal-pod-autoscaler-controller"
 // nodes. It looks only for changes that are due; whyCountsMayChange covers possible ones, such as a starting pod that may still fail.
 func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool {
 	end := m.run.Start.Add(m.run.Duration)
-	// Without a controller manager, nothing notices a lost node or evicts a pod.
+	// Without a controller manager that can write, nothing notices a lost node or evicts a pod. One that runs without leader election
+	// stays active when the API is lost.
 	leader := m.At(LeaderChange, "kube-controller-manager", end)
-	hasController := !leader.Leaderless()
+	hasController := !leader.Leaderless() && !m.hasNoReadyAPIServer(end)
 	evictionsHalted, nodesAreQueued := false, false
 	for _, limit := range l.RateLimits {
 		switch {
@@ -56,7 +57,8 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 	for node := range hit { // any order: the loop only checks whether any node's readiness is about to change
 		state := m.At(NodeChange, node, end).State
 		isUnnoticed := m.At(PowerChange, node, end).State == MachineDown && state == NodeReady && hasController
-		isComingBack := state != NodeReady && m.hasJustStarted(node, end)
+		isComingBack := state != NodeReady && m.hasJustStarted(node, end) && len(m.At(FaultChange, node, end).Faults) == 0 &&
+			!m.hasNoReadyAPIServer(end)
 		if isUnnoticed || isComingBack {
 			return true
 		}
@@ -231,6 +233,9 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	}
 	if leader.Leaderless() && lastRepair > began && end.Sub(lastRepair) < maxRestartBackOff+r.maxDetectionTime() {
 		return "no controller manager had become active since the last repair ended at " + FormatClock(r.sinceScenarioStart(lastRepair))
+	}
+	if !leader.Leaderless() && r.hasNoReadyAPIServer(end) {
+		return "no API server was ready, so the controller manager could not act"
 	}
 	if reason := r.describeUnsettledPods(hit, began); reason != "" {
 		return reason

@@ -114,7 +114,10 @@ func (r *runIndex) matchReplacementPods() {
 		})
 		// Among finished pods, TerminatedAt is zero only for a Job's pod that succeeded.
 		succeeded := p.finishedBeforeDeletion() && p.TerminatedAt == 0
-		if p.becameInactiveAt() != neverHappenedTime && !scaledAway && !succeeded {
+		// Dumps often hold old Failed or Terminating pods. Only a StatefulSet or a DaemonSet waits until they are gone before it replaces them.
+		owner := objectKind(p.Owner)
+		replacedBeforeStart := p.becameInactiveAt() <= r.run.Start && owner != "statefulset" && owner != "daemonset"
+		if p.becameInactiveAt() != neverHappenedTime && !scaledAway && !succeeded && !replacedBeforeStart {
 			lost[slotOf(p)] = append(lost[slotOf(p)], p)
 		}
 	}

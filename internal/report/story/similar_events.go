@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
 
@@ -385,17 +384,19 @@ func (r *runIndex) outcomeOfEntry(s *TimelineEntry) string {
 		isSlow := func(p *PodLifecycle) bool { return p.isSlowToBecomeReady() && !p.isScheduledLate() } // Pending pods get a line of their own.
 		return fmt.Sprint(slices.ContainsFunc(r.podsCreatedIn([]*TimelineEntry{s}), isSlow))
 	}
-	return kindOfOutage(s.outage)
+	return kindOfOutage(s)
 }
 
-// kindOfOutage returns a key that keeps a lasting outage from being collapsed with a brief one, and one that is still going on with either.
-// It returns "" for a brief outage and for nil.
-func kindOfOutage(outage *runner.Outage) string {
+// kindOfOutage returns a key that keeps outages from being collapsed if one is brief and the other is not, if only one is still going on,
+// or if only one has a phase in which all requests fail. It returns "" for a brief outage, and for an entry that is not about an outage.
+func kindOfOutage(s *TimelineEntry) string {
 	switch {
-	case outage != nil && outage.Ongoing:
-		return "ongoing"
-	case outage != nil && outage.LongestGap >= shortOutageThreshold:
-		return "lasting"
+	case s.outage == nil:
+		return ""
+	case s.outage.Ongoing:
+		return fmt.Sprint("ongoing ", s.isTotalOutage)
+	case s.outage.LongestGap >= shortOutageThreshold:
+		return fmt.Sprint("lasting ", s.isTotalOutage)
 	}
 	return ""
 }

@@ -33,6 +33,7 @@ type TimelineEntry struct {
 	category       *eventCategory
 	events         []*sim.Event   // the events shown in this timeline entry, in order
 	outage         *runner.Outage // the outage that the entry is about, if any
+	isTotalOutage  bool           // in some phase of outage, all requests fail
 	mergedSubjects []string       // all subjects, if several timeline entries were merged into this one
 	isSummary      bool           // the entry holds many events of one kind, which may be far apart
 }

@@ -189,7 +189,7 @@ func (d *Dump) cleanNode(node *corev1.Node, notes *caveatSet) {
 			node.Spec.Taints = append(node.Spec.Taints, corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: effect})
 		}
 		notes.assume("nodes that have stopped reporting (%s) are already lost: their machines are off from the start, and their pods "+
-			"begin the wait for eviction anew", node.Name)
+			"begin the wait for eviction anew when the copy is built, which can be minutes before 0:00", node.Name)
 	case readyStatus(node) != corev1.ConditionTrue:
 		node.Spec.Unschedulable = true
 		notes.add("nodes that are not Ready in the real cluster (%s) are Ready in the copy, but cordoned: they keep "+

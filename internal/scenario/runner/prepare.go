@@ -86,11 +86,10 @@ func (r *ScenarioRun) Prepare() error {
 		return err
 	}
 	if objects := r.Scenario.ManifestObjects(); len(objects) > 0 {
-		if err := r.applyManifests(); err != nil {
+		r.awaited.add(false, objects...)
+		if err := r.applyWorkloads(objects, r.applyManifests); err != nil {
 			return err
 		}
-		r.awaited.add(false, objects...)
-		r.useFastStartIfClusterIsLarge()
 		if err := r.waitUntilPodsRun(objects); err != nil {
 			return err
 		}

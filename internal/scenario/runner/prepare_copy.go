@@ -28,17 +28,18 @@ func (r *ScenarioRun) applyManifestPlan() error {
 	r.rollouts = rolloutSet{}
 	for _, stage := range r.Scenario.Copy.Stages() {
 		began := r.Kernel.WallClockTime(r.Kernel.Now())
-		if err := r.applyStage(stage); err != nil {
-			return err
-		}
+		var refs []scenario.ObjectRef
 		for _, w := range stage {
 			ref := scenario.ObjectRef{Resource: w.Resource, Namespace: w.Object.GetNamespace(), Name: w.Object.GetName()}
+			refs = append(refs, ref)
 			r.rollouts.add(ref)
 			if r.rollouts.workloads[ref] {
 				r.awaited.add(true, ref)
 			}
 		}
-		r.useFastStartIfClusterIsLarge()
+		if err := r.applyWorkloads(refs, func() error { return r.applyStage(stage) }); err != nil {
+			return err
+		}
 		if err := r.awaitRollouts(began); err != nil {
 			return err
 		}

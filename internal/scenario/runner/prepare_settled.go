@@ -4,8 +4,11 @@ import (
 	"slices"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"ksim/internal/scenario"
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/controlplane"
@@ -37,6 +40,46 @@ func (r *ScenarioRun) useFastStartIfClusterIsLarge() {
 
 func (r *ScenarioRun) isFastStartOn() bool { return controlplane.SettlingOf(r.Kernel).On }
 
+// applyWorkloads calls apply, which must create or change the given objects. It then turns on the fast start if the workloads in r.awaited
+// have made the cluster large. In the fast start, the DaemonSets among the objects get their pods before all others.
+func (r *ScenarioRun) applyWorkloads(refs []scenario.ObjectRef, apply func() error) error {
+	daemonSets := slices.DeleteFunc(slices.Clone(refs), func(ref scenario.ObjectRef) bool { return ref.Resource != api.DaemonSets })
+	settling := controlplane.SettlingOf(r.Kernel)
+	settling.DaemonSetsFirst = len(daemonSets) > 0
+	defer func() { settling.DaemonSetsFirst = false }()
+	if err := apply(); err != nil {
+		return err
+	}
+	r.useFastStartIfClusterIsLarge()
+	if !settling.On || !settling.DaemonSetsFirst {
+		return nil
+	}
+	return r.waitUntilPodsExist(daemonSets)
+}
+
+// waitUntilPodsExist runs the cluster until the workloads have created all their pods, or have stopped creating any, for example because of
+// a quota.
+func (r *ScenarioRun) waitUntilPodsExist(workloads []scenario.ObjectRef) error {
+	uncreated, uncreatedAtLastCheck := 0, -1
+	incomplete := func() (names []string) {
+		uncreated = 0
+		owned := r.podsByOwner()
+		for _, obj := range r.currentObjects(workloads) {
+			if count := countUncreatedPods(obj, owned[obj.GetUID()]); count > 0 {
+				uncreated += count
+				names = append(names, obj.GetName())
+			}
+		}
+		return names
+	}
+	_, err := r.runUntilNothingMissing(incomplete, controlplane.SettlingBatchPeriod, func(sim.Time) bool {
+		isStuck := uncreatedAtLastCheck >= 0 && uncreated >= uncreatedAtLastCheck
+		uncreatedAtLastCheck = uncreated
+		return isStuck
+	})
+	return err
+}
+
 // finishFastStart turns off the fast start, after all components have caught up with the pods.
 func (r *ScenarioRun) finishFastStart() error {
 	if err := r.awaitBatchedUpdates(); err != nil {
@@ -56,11 +99,34 @@ func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 		})
 	}
 	names := r.manifestWorkloadsWithPod(hasEnded)
+	for _, name := range r.manifestJobsWithEndedPods() {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
 	if len(names) == 0 {
 		return nil
 	}
 	return []string{"containers of " + listFirstNames(names) + " exited before 0:00; a large cluster takes up to a minute longer to start, " +
 		"so create short-lived pods in a step"}
+}
+
+// manifestJobsWithEndedPods returns the names of the manifests' Jobs that have had a pod end. That pod may be gone, because a Job deletes
+// its pods at its deadline, and ttlSecondsAfterFinished deletes the Job itself.
+func (r *ScenarioRun) manifestJobsWithEndedPods() []string {
+	refs := slices.DeleteFunc(slices.Clone(r.Scenario.ManifestObjects()), func(ref scenario.ObjectRef) bool { return ref.Resource != api.Jobs })
+	isUntouched := map[scenario.ObjectRef]bool{}
+	for _, obj := range r.currentObjects(refs) {
+		status := obj.(*batchv1.Job).Status
+		isUntouched[refOf(obj)] = status.Succeeded == 0 && status.Failed == 0
+	}
+	var names []string
+	for _, ref := range refs {
+		if !isUntouched[ref] {
+			names = append(names, api.TraceNameForResource(api.Jobs, ref.Namespace, ref.Name))
+		}
+	}
+	return names
 }
 
 // describePodsNotYetReady returns a warning if pods of the manifests are running at time zero but not ready, which Prepare does not wait for.
