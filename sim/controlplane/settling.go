@@ -3,24 +3,21 @@ package controlplane
 import (
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"ksim/sim"
 	"ksim/sim/api"
 )
 
 // Settling is the switch for the fast start of a large cluster. It has no counterpart in Kubernetes. While it is on, components
 // make their usual decisions, but skip work that has no lasting effect on the cluster's state:
-//   - Clients have no rate limits.
+//   - Clients have no rate limits, except as LimitsPodCreation says.
 //   - Events of the type Normal are not written.
 //   - Kubelets do not report the statuses through which a starting pod passes.
 //   - The controllers of ReplicaSets, PodDisruptionBudgets and endpoints handle the changes of pods in batches.
 type Settling struct {
 	On bool
-	// DaemonSetsFirst keeps the rate limits for creating all pods but those of DaemonSets. Without a limit, a large Deployment could fill the
-	// nodes before a DaemonSet that is applied a moment later has its pods. On a real cluster, the DaemonSet wins that race.
-	DaemonSetsFirst bool
+	// LimitsPodCreation keeps the rate limits for requests that create pods. Those limits decide which workload gets scarce room or quota:
+	// without them, a large Deployment takes it all before a workload that is applied with it has its pods.
+	LimitsPodCreation bool
 }
 
 type settlingKey struct{}
@@ -45,13 +42,6 @@ func (s *Settling) BatchPeriod() time.Duration {
 
 // liftsRateLimitOf reports whether a client may send a request without waiting for its rate limit.
 func (s *Settling) liftsRateLimitOf(r *api.Request) bool {
-	if !s.On || !s.DaemonSetsFirst {
-		return s.On
-	}
-	pod, isPod := r.Object.(*corev1.Pod)
-	if !isPod || r.Verb != api.Create {
-		return true
-	}
-	owner := metav1.GetControllerOfNoCopy(pod)
-	return owner != nil && owner.Kind == "DaemonSet"
+	createsPod := r.Verb == api.Create && r.Resource == api.Pods && r.Subresource == ""
+	return s.On && !(s.LimitsPodCreation && createsPod)
 }

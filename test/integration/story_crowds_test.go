@@ -134,14 +134,45 @@ func TestASettledStartWarnsAboutJobsWhosePodsAreGone(t *testing.T) {
 	assert.NotContains(t, warnings, "job/default/running")
 }
 
-// At the usual rate limits, a DaemonSet has its pods long before a Deployment that was applied just before it has filled a node.
-func TestInASettledStartADaemonSetGetsItsPodsBeforeADeploymentFillsTheNodes(t *testing.T) {
-	const workload = `{apiVersion: apps/v1, kind: %[1]s, metadata: {name: %[2]s}, spec: {%[3]s selector: {matchLabels: {app: %[2]s}},
-		template: {metadata: {labels: {app: %[2]s}}, spec: {containers: [{name: c, image: nginx, resources: {requests: {cpu: "1"}}}]}}}}`
-	manifests := []string{fmt.Sprintf(workload, "Deployment", "web", "replicas: 400,"), fmt.Sprintf(workload, "DaemonSet", "agent", "")}
-	run := simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", manifests,
-		"1s kubectl get daemonset agent -o jsonpath={.status.numberReady}")
-	assert.Equal(t, "99", run.Steps[0].Stdout)
+// workloadRequesting returns a workload whose pods each request the given CPU. replicas is ignored for a DaemonSet.
+func workloadRequesting(cpu, kind, name string, replicas int) string {
+	count := fmt.Sprintf("replicas: %d,", replicas)
+	if kind == "DaemonSet" {
+		count = ""
+	}
+	return fmt.Sprintf(`{apiVersion: apps/v1, kind: %[1]s, metadata: {name: %[2]s}, spec: {%[3]s selector: {matchLabels: {app: %[2]s}},
+		template: {metadata: {labels: {app: %[2]s}}, spec: {containers: [{name: c, image: nginx, resources: {requests: {cpu: "%[4]s"}}}]}}}}`,
+		kind, name, count, cpu)
+}
+
+// With 98 workers a cluster starts at the usual rate limits, and with 99 it starts settled.
+func TestASettledStartGivesScarceRoomToTheSameWorkloadsAsTheUsualStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		manifests []string
+		winner    string
+	}{
+		"a DaemonSet follows a large Deployment": {
+			[]string{workloadRequesting("1", "Deployment", "web", 400), workloadRequesting("1", "DaemonSet", "agent", 0)}, "agent"},
+		"a StatefulSet precedes a large Deployment": {
+			[]string{workloadRequesting("1", "StatefulSet", "db", 3), workloadRequesting("1", "Deployment", "web", 400)}, "db"},
+		"a DaemonSet follows a Deployment whose pods need whole nodes": {
+			[]string{workloadRequesting("4", "Deployment", "web", 60), workloadRequesting("100m", "DaemonSet", "agent", 0)}, "web"},
+	} {
+		for _, workers := range []int{98, 99} {
+			run := simulatedRun(t, fmt.Sprintf("duration: 2s\ncluster: {topology: single, workers: %d}", workers), c.manifests,
+				"1s kubectl get pods -o name --field-selector status.phase=Pending --selector app="+c.winner)
+			assert.Empty(t, run.Steps[0].Stdout, "%s, %d workers", name, workers)
+			assert.Empty(t, run.Result.Unmodeled, "%s, %d workers", name, workers)
+		}
+	}
+}
+
+func TestASettledStartGivesANoticeIfItMayHaveDecidedWhichPodsFit(t *testing.T) {
+	for cpu, givesNotice := range map[string]bool{"100m": false, "1": true} {
+		manifests := []string{workloadRequesting(cpu, "Deployment", "a", 300), workloadRequesting(cpu, "Deployment", "b", 300)}
+		run := simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", manifests, "1s true")
+		assert.Equal(t, givesNotice, strings.Contains(fmt.Sprint(run.Result.Unmodeled), "were created without rate limits"), cpu)
+	}
 }
 
 func TestTheMirrorPodsOfADeletedNodeAreNamed(t *testing.T) {

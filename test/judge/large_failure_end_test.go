@@ -104,6 +104,8 @@ func TestAControllerManagerWithoutLeaderElectionNoticesNothingWhileTheAPIIsDown(
 	const steps = `{at: 10s, run: fault crash zone/a zone/b}`
 	run, report := reportOf(t, largeFailureScenarioLasting(t, 4*time.Minute, `leader-elect: "false"`, steps), 1)
 	assert.Contains(t, story.DescribeLargeFailure(run).Unfinished, "may not be final", report)
+	run, report = reportOf(t, largeFailureScenarioLasting(t, 8*time.Minute, `leader-elect: "false"`, steps), 1)
+	assert.Empty(t, story.DescribeLargeFailure(run).Unfinished, report)
 }
 
 func TestTheReportDoesNotAdviseALongerRunIfNothingCanChange(t *testing.T) {

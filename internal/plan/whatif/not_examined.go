@@ -66,15 +66,13 @@ func (v *inventory) unexplainedPodRefusal(c *workloadCandidate) string {
 	return ""
 }
 
-// losesPodsToRollout reports whether a workload has all its pods ready at the time when a disruption would start, but a rollout replaces
-// one of them later.
+// losesPodsToRollout reports whether a rollout later replaces one of the pods that are ready at the time when a disruption would start.
 func (v *inventory) losesPodsToRollout(c *workloadCandidate) bool {
-	if pods := c.pods(); len(pods) < c.Replicas || v.whyNotReady(pods) != "" {
-		return false
-	}
 	for _, part := range c.parts {
 		revision := v.newestRevision(part)
-		isReplaced := func(pod *corev1.Pod) bool { return revisionOf(pod) != revision && v.podsAtEnd[pod.UID] == nil }
+		isReplaced := func(pod *corev1.Pod) bool {
+			return isServing(pod) && revisionOf(pod) != revision && v.podsAtEnd[pod.UID] == nil
+		}
 		if revision != "" && slices.ContainsFunc(part.pods, isReplaced) {
 			return true
 		}

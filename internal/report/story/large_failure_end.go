@@ -37,11 +37,13 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 	// Without a controller manager that can write, nothing notices a lost node or evicts a pod. One that runs without leader election
 	// stays active when the API is lost.
 	leader := m.At(LeaderChange, "kube-controller-manager", end)
-	hasController := !leader.Leaderless() && !m.hasNoReadyAPIServer(end)
+	isAPIUp := !m.hasNoReadyAPIServer(end)
+	hasController := !leader.Leaderless() && isAPIUp
 	evictionsHalted, nodesAreQueued := false, false
 	for _, limit := range l.RateLimits {
 		switch {
 		case !limit.Ongoing || limit.Subject == autoscalerController:
+		case !isAPIUp: // Requests that keep failing are throttled, too, but change nothing.
 		case limit.haltsEvictions():
 			evictionsHalted = true
 		case limit.Kind == controlplane.LimitAPIRequests:
@@ -57,8 +59,7 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 	for node := range hit { // any order: the loop only checks whether any node's readiness is about to change
 		state := m.At(NodeChange, node, end).State
 		isUnnoticed := m.At(PowerChange, node, end).State == MachineDown && state == NodeReady && hasController
-		isComingBack := state != NodeReady && m.hasJustStarted(node, end) && len(m.At(FaultChange, node, end).Faults) == 0 &&
-			!m.hasNoReadyAPIServer(end)
+		isComingBack := state != NodeReady && m.hasJustStarted(node, end) && len(m.At(FaultChange, node, end).Faults) == 0 && isAPIUp
 		if isUnnoticed || isComingBack {
 			return true
 		}
@@ -234,14 +235,15 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	if leader.Leaderless() && lastRepair > began && end.Sub(lastRepair) < maxRestartBackOff+r.maxDetectionTime() {
 		return "no controller manager had become active since the last repair ended at " + FormatClock(r.sinceScenarioStart(lastRepair))
 	}
-	if !leader.Leaderless() && r.hasNoReadyAPIServer(end) {
-		return "no API server was ready, so the controller manager could not act"
+	isAPIDown := r.hasNoReadyAPIServer(end)
+	if !leader.Leaderless() && isAPIDown && end.Sub(lastFault) < maxRestartBackOff+r.maxDetectionTime() {
+		return "no API server was ready, but one might still have restarted"
 	}
 	if reason := r.describeUnsettledPods(hit, began); reason != "" {
 		return reason
 	}
 	switch {
-	case leader.Leaderless(): // The cases below all need a controller.
+	case leader.Leaderless(), isAPIDown: // The cases below all need a controller that can write.
 	case r.isStatefulSetAwaitingAvailability(end):
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	case r.isJobAwaitingReplacements(hit, began):

@@ -114,10 +114,7 @@ func (r *runIndex) matchReplacementPods() {
 		})
 		// Among finished pods, TerminatedAt is zero only for a Job's pod that succeeded.
 		succeeded := p.finishedBeforeDeletion() && p.TerminatedAt == 0
-		// Dumps often hold old Failed or Terminating pods. Only a StatefulSet or a DaemonSet waits until they are gone before it replaces them.
-		owner := objectKind(p.Owner)
-		replacedBeforeStart := p.becameInactiveAt() <= r.run.Start && owner != "statefulset" && owner != "daemonset"
-		if p.becameInactiveAt() != neverHappenedTime && !scaledAway && !succeeded && !replacedBeforeStart {
+		if p.becameInactiveAt() != neverHappenedTime && !scaledAway && !succeeded && !r.wasReplacedBeforeStart(p) {
 			lost[slotOf(p)] = append(lost[slotOf(p)], p)
 		}
 	}
@@ -136,6 +133,20 @@ func (r *runIndex) matchReplacementPods() {
 		left[i] = left[0]
 		lost[slotOf(p)] = left[1:]
 	}
+}
+
+// wasReplacedBeforeStart reports whether a pod had already ended and been replaced at time zero. Dumps often hold such pods.
+func (r *runIndex) wasReplacedBeforeStart(p *PodLifecycle) bool {
+	if p.becameInactiveAt() > r.run.Start {
+		return false
+	}
+	switch objectKind(p.Owner) {
+	case "statefulset", "daemonset": // They wait until the old pod is gone.
+		return false
+	case "job": // It waits for its backoff delay.
+		return r.run.Before == nil || !r.run.Before.jobsLackingPods[p.Owner]
+	}
+	return true
 }
 
 // podsOn returns the pods on the given nodes at time t, in creation order.

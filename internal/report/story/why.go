@@ -329,6 +329,15 @@ func queryableObjects(run *RunRecord) []string {
 		for _, m := range run.Before.Machines { // include machines that have no events
 			names["machine/"+m.Name] = true
 		}
+		for w := range elementPointers(run.Before.Workloads) {
+			names[w.traceName()] = true
+		}
+	}
+	for _, p := range run.Pods { // The pods of a dump may have no events, for example on a node that was already lost.
+		names[p.Name] = true
+		if objectKind(p.Owner) == "job" {
+			names[p.Owner] = true
+		}
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool { // any order: the keys are sorted
 		return slices.Contains([]string{"", "event", "step", "command", "client", "scenario"}, objectKind(name))

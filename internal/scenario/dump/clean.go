@@ -260,7 +260,7 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	name := pod.Namespace + "/" + pod.Name
 	switch ready := podCondition(pod, corev1.PodReady); {
 	case ready != nil && ready.Status == corev1.ConditionTrue:
-		d.readyPods[name] = true
+		d.readyPods[pod.UID] = true
 		if !ready.LastTransitionTime.IsZero() {
 			d.readySince[pod.UID] = d.resumedTimerStart(&ready.LastTransitionTime).Time
 		}

@@ -76,7 +76,7 @@ type Dump struct {
 	customResources []customResource
 	podsByOwner     map[types.UID][]*corev1.Pod              // non-terminated pods, keyed by their controller's UID
 	newestRevisions map[types.UID]*appsv1.ControllerRevision // keyed by their controller's UID
-	readyPods       map[string]bool                          // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
+	readyPods       map[types.UID]bool                       // pods that were Ready in the real cluster
 	readySince      map[types.UID]time.Time                  // when each pod became Ready in the real cluster
 	restoredState   *spec.RestoredState
 
@@ -91,8 +91,8 @@ type OmittedWorkload struct {
 	Why  string
 }
 
-// PodWasReady reports whether a pod was Ready in the real cluster.
-func (d *Dump) PodWasReady(pod *corev1.Pod) bool { return d.readyPods[pod.Namespace+"/"+pod.Name] }
+// PodWasReady reports whether a pod was Ready in the real cluster. It is false for a new pod with the name of such a pod.
+func (d *Dump) PodWasReady(pod *corev1.Pod) bool { return d.readyPods[pod.UID] }
 
 // Options configures how Read loads a dump.
 type Options struct {
@@ -119,7 +119,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dump{Files: files, ObjectCount: len(found), SkippedFiles: skipped, readyPods: map[string]bool{}}
+	d := &Dump{Files: files, ObjectCount: len(found), SkippedFiles: skipped, readyPods: map[types.UID]bool{}}
 	for _, f := range files {
 		d.noteUnreadKinds(f, notes)
 		if IsSnapshot(f.Data) {

@@ -20,20 +20,20 @@ import (
 // uncopiedSetting is a part of a pod that decides where it can run or how long it takes to start or stop, and that api.PodEdits does not
 // carry over to new pods.
 type uncopiedSetting struct {
-	what    string                         // completes "some pods have ... than their template"
+	what    string                         // completes "some pods have ... that their template does not specify"
 	valueIn func(spec *corev1.PodSpec) any // returns the setting of a pod or a template, or its default
 }
 
 var uncopiedSettings = []uncopiedSetting{
-	{"another node affinity", func(spec *corev1.PodSpec) any { return ptr.Deref(affinityOf(spec).NodeAffinity, corev1.NodeAffinity{}) }},
-	{"other pod affinities", func(spec *corev1.PodSpec) any { return podAffinityOf(spec) }},
-	{"other pod anti-affinities", func(spec *corev1.PodSpec) any { return podAntiAffinityOf(spec) }},
-	{"other spread constraints", func(spec *corev1.PodSpec) any { return spreadConstraintsOf(spec) }},
-	{"other host ports", func(spec *corev1.PodSpec) any { return hostPortsOf(spec) }},
-	{"other readiness gates", func(spec *corev1.PodSpec) any { return readinessGatesOf(spec) }},
-	{"another RuntimeClass", func(spec *corev1.PodSpec) any { return ptr.Deref(spec.RuntimeClassName, "") }},
-	{"another scheduler", func(spec *corev1.PodSpec) any { return cmp.Or(spec.SchedulerName, corev1.DefaultSchedulerName) }},
-	{"another terminationGracePeriodSeconds", func(spec *corev1.PodSpec) any {
+	{"a node affinity", func(spec *corev1.PodSpec) any { return ptr.Deref(affinityOf(spec).NodeAffinity, corev1.NodeAffinity{}) }},
+	{"pod affinities", func(spec *corev1.PodSpec) any { return podAffinityOf(spec) }},
+	{"pod anti-affinities", func(spec *corev1.PodSpec) any { return podAntiAffinityOf(spec) }},
+	{"spread constraints", func(spec *corev1.PodSpec) any { return spreadConstraintsOf(spec) }},
+	{"host ports", func(spec *corev1.PodSpec) any { return hostPortsOf(spec) }},
+	{"readiness gates", func(spec *corev1.PodSpec) any { return readinessGatesOf(spec) }},
+	{"a RuntimeClass", func(spec *corev1.PodSpec) any { return ptr.Deref(spec.RuntimeClassName, "") }},
+	{"a scheduler", func(spec *corev1.PodSpec) any { return cmp.Or(spec.SchedulerName, corev1.DefaultSchedulerName) }},
+	{"a terminationGracePeriodSeconds", func(spec *corev1.PodSpec) any {
 		return ptr.Deref(spec.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds)
 	}},
 }
@@ -41,11 +41,15 @@ var uncopiedSettings = []uncopiedSetting{
 // noteUncopiedSettings adds a caveat for each of uncopiedSettings that a workload's pod has, but not from its template. A setting that only
 // the template has does not count, because the pods in a handwritten dump are often abbreviated.
 func noteUncopiedSettings(template, pod *corev1.PodSpec, workload string, notes *caveatSet) {
+	isInjected := func(c corev1.Container) bool { return api.FindContainer(template, c.Name) == nil }
+	withoutInjected := *pod // Replacements get the injected containers, with their ports.
+	withoutInjected.InitContainers = slices.DeleteFunc(slices.Clone(pod.InitContainers), isInjected)
+	withoutInjected.Containers = slices.DeleteFunc(slices.Clone(pod.Containers), isInjected)
 	for _, setting := range uncopiedSettings {
-		value := setting.valueIn(pod)
+		value := setting.valueIn(&withoutInjected)
 		isSet := !equality.Semantic.DeepEqual(value, setting.valueIn(&corev1.PodSpec{}))
 		if isSet && !equality.Semantic.DeepEqual(value, setting.valueIn(template)) {
-			notes.add("some pods have "+setting.what+" than their template (%s); their replacements follow the template", workload)
+			notes.add("some pods have "+setting.what+" that their template does not specify (%s); their replacements follow the template", workload)
 		}
 	}
 }
@@ -53,7 +57,7 @@ func noteUncopiedSettings(template, pod *corev1.PodSpec, workload string, notes 
 // hostPortsOf returns the ports of its node that a pod occupies.
 func hostPortsOf(spec *corev1.PodSpec) []int32 {
 	var ports []int32
-	for _, container := range spec.Containers {
+	for _, container := range slices.Concat(spec.InitContainers, spec.Containers) {
 		for _, port := range container.Ports {
 			if spec.HostNetwork {
 				ports = append(ports, port.ContainerPort)
@@ -128,9 +132,9 @@ var generatedPodLabels = []string{
 	corev1.LabelTopologyZone, corev1.LabelTopologyRegion,
 }
 
-// noteBudgetsOfAddedLabels adds a caveat for each of a namespace's PDBs that treats a pod differently from its replacement, because the
+// notePDBsOfChangedLabels adds a caveat for each of a namespace's PDBs that treats a pod differently from its replacement, because the
 // pod has other labels than its template. A dump does not show whether a webhook or an operator would give them to the replacement, too.
-func noteBudgetsOfAddedLabels(budgets []*policyv1.PodDisruptionBudget, template *corev1.PodTemplateSpec, pod *corev1.Pod, notes *caveatSet) {
+func notePDBsOfChangedLabels(budgets []*policyv1.PodDisruptionBudget, template *corev1.PodTemplateSpec, pod *corev1.Pod, notes *caveatSet) {
 	ofReplacement := labels.Merge(template.Labels, nil)
 	for _, key := range generatedPodLabels {
 		if value, isSet := pod.Labels[key]; isSet {
@@ -143,8 +147,8 @@ func noteBudgetsOfAddedLabels(budgets []*policyv1.PodDisruptionBudget, template 
 	for _, budget := range budgets {
 		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
 		if err == nil && selector.Matches(labels.Set(pod.Labels)) != selector.Matches(ofReplacement) {
-			notes.add("some PDBs (%s) select by labels in which pods differ from their template. New pods get only the template's labels, "+
-				"so a real drain can end differently if a webhook or an operator sets the others", api.KeyOf(budget).String())
+			notes.add("some PDBs (%s) select pods by labels that do not come from their template. Replacements lack these labels, "+
+				"although a webhook or an operator may set them in the real cluster", api.KeyOf(budget).String())
 		}
 	}
 }

@@ -40,21 +40,27 @@ func TestSettingsThatReplacementsWouldLackGiveACaveat(t *testing.T) {
 		spread = `topologySpreadConstraints: [{maxSkew: 1, topologyKey: zone, whenUnsatisfiable: %s}],`
 	)
 	for _, c := range []struct{ what, template, pod string }{
-		{"another node affinity", `affinity: {` + apart + `},`, `affinity: {` + apart + `, ` + inPool + `},`},
-		{"other pod affinities", `affinity: {},`, `affinity: {` + together + `},`},
-		{"other pod anti-affinities", ``, `affinity: {` + apart + `},`},
-		{"other spread constraints", fmt.Sprintf(spread, "ScheduleAnyway"), fmt.Sprintf(spread, "DoNotSchedule")},
-		{"other host ports", ``, `hostNetwork: true,`},
-		{"other readiness gates", ``, `readinessGates: [{conditionType: example.com/registered}],`},
-		{"another RuntimeClass", ``, `runtimeClassName: kata,`},
-		{"another scheduler", ``, `schedulerName: yunikorn,`},
-		{"another terminationGracePeriodSeconds", ``, `terminationGracePeriodSeconds: 600,`},
+		{"a node affinity", `affinity: {` + apart + `},`, `affinity: {` + apart + `, ` + inPool + `},`},
+		{"pod affinities", `affinity: {},`, `affinity: {` + together + `},`},
+		{"pod anti-affinities", ``, `affinity: {` + apart + `},`},
+		{"spread constraints", fmt.Sprintf(spread, "ScheduleAnyway"), fmt.Sprintf(spread, "DoNotSchedule")},
+		{"host ports", ``, `hostNetwork: true,`},
+		{"readiness gates", ``, `readinessGates: [{conditionType: example.com/registered}],`},
+		{"a RuntimeClass", ``, `runtimeClassName: kata,`},
+		{"a scheduler", ``, `schedulerName: yunikorn,`},
+		{"a terminationGracePeriodSeconds", ``, `terminationGracePeriodSeconds: 600,`},
 	} {
-		want := "some pods have " + c.what + " than their template (shop/web); their replacements follow the template"
+		want := "some pods have " + c.what + " that their template does not specify (shop/web); their replacements follow the template"
 		assert.Equal(t, want, caveatsAboutPod(t, c.template, c.pod, ""))
 		assert.Empty(t, caveatsAboutPod(t, c.pod, c.pod, ""), "%s, in the template too", c.what)
 		assert.Empty(t, caveatsAboutPod(t, c.pod, "", ""), "%s, only in the template", c.what)
 	}
+}
+
+func TestHostPortOfAnInjectedContainerGivesNoCaveat(t *testing.T) {
+	const sidecar = `initContainers: [{name: agent, image: agent, restartPolicy: Always, ports: [{containerPort: 8125, hostPort: %d}]}],`
+	assert.Empty(t, caveatsAboutPod(t, "", fmt.Sprintf(sidecar, 8125), ""))
+	assert.Contains(t, caveatsAboutPod(t, fmt.Sprintf(sidecar, 0), fmt.Sprintf(sidecar, 8125), ""), "host ports")
 }
 
 func TestWhatTheAPIServerDerivesFromMatchLabelKeysGivesNoCaveat(t *testing.T) {
@@ -70,7 +76,7 @@ func TestPDBThatSelectsByAnAddedLabelGivesACaveat(t *testing.T) {
 		return `{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: one, namespace: shop}, spec: {minAvailable: 1, selector: ` +
 			selector + `}}`
 	}
-	const want = "some PDBs (shop/one) select by labels in which pods differ from their template"
+	const want = "some PDBs (shop/one) select pods by labels that do not come from their template"
 	assert.Contains(t, caveatsAboutPod(t, "", "", "team: x,", budget(`{matchLabels: {team: x}}`)), want)
 	assert.Contains(t, caveatsAboutPod(t, "", "", "team: x,", budget(`{matchExpressions: [{key: team, operator: DoesNotExist}]}`)), want)
 	assert.Empty(t, caveatsAboutPod(t, "", "", "team: x,", budget(`{matchLabels: {app: web}}`)))

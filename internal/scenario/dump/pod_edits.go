@@ -48,15 +48,17 @@ func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits
 		case key.Kind == "DaemonSet": // Skip DaemonSets: their controller modifies pods itself, and never moves them to other nodes.
 		case d.hasControllerInFiles(newest):
 			d.inferAdmissionEdits(edits, template, newest, pods, notes)
-			for _, pod := range pods {
-				noteBudgetsOfAddedLabels(budgetsByNamespace[pod.Namespace], d.templateOf(pod), pod, notes)
-			}
 		case key.Kind == "Deployment": // The ReplicaSet is missing, so the pod may come from an older template. Only report the differences.
 			differences := &caveatSet{}
 			d.inferAdmissionEdits(&api.PodEdits{}, template, newest, pods, differences)
 			if len(differences.list())+len(differences.assumptions()) > 0 {
 				notes.add("some pods have other containers, requests or scheduling rules than their template (%s); their replacements "+
 					"follow the template. Add the output of kubectl get replicasets -A -o yaml", name)
+			}
+		}
+		if key.Kind != "DaemonSet" {
+			for _, pod := range pods {
+				notePDBsOfChangedLabels(budgetsByNamespace[pod.Namespace], d.templateOf(pod), pod, notes)
 			}
 		}
 		inferPassedGates(edits, template, slices.ContainsFunc(pods, d.PodWasReady), name, notes)

@@ -152,7 +152,8 @@ func (r *ScenarioRun) countMissingPods(w awaitedWorkload) (missing int, example 
 			return 0, nil // the later pods are waiting for this one, so they do not count as missing
 		case isIntended:
 			missing--
-		case example == nil || ContainerFailure(example) == "" && ContainerFailure(pod) != "":
+		case pod.DeletionTimestamp != nil && example != nil: // Its successor explains more.
+		case example == nil || example.DeletionTimestamp != nil || ContainerFailure(example) == "" && ContainerFailure(pod) != "":
 			example = pod
 		}
 	}

@@ -66,6 +66,8 @@ func (r *ScenarioRun) writeFiles() error {
 func (r *ScenarioRun) Prepare() error {
 	r.Start = sim.Time(1 << 62) // placeholder until time zero is known, so that all earlier times are negative
 	r.awaited = awaitedObjects{}
+	r.appliedObjects = nil
+	r.competingWorkloads = nil
 	r.useFastStartIfClusterIsLarge()
 	if err := r.waitUntilReady(clusterReadyTimeout, r.unmetReadinessChecks); err != nil {
 		return err
@@ -110,6 +112,8 @@ func (r *ScenarioRun) Prepare() error {
 	if !r.options.AddGradingMachine {
 		r.missingPods = r.findMissingPods()
 		r.unschedulableAtStart = r.findUnschedulableWorkloads()
+		r.reportCompetitionInFastStart()
+		r.reportReplacedDumpPods()
 		var err error
 		if r.startupBacklog, err = r.describeBacklog(); err != nil {
 			return err

@@ -14,7 +14,6 @@ import (
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/controlplane"
-	"ksim/sim/controlplane/apiserver"
 	"ksim/sim/hardware"
 	"ksim/sim/shell"
 )
@@ -121,7 +120,7 @@ func (r *ScenarioRun) sendWrites(process *hardware.Process, p *sim.Proc, writes 
 func sendWrite(p *sim.Proc, client api.Client, w manifest.Write) error {
 	send := func(request api.Request) error {
 		request.Resource = w.Resource
-		request.FieldManager = apiserver.InstallerFieldManager // suppresses notices; package manifest already reports them
+		request.FieldManager = controlplane.InstallerFieldManager // suppresses notices; package manifest already reports them
 		request.Namespace = w.Object.GetNamespace()
 		if request.Verb != api.Create {
 			request.Name = w.Object.GetName()

@@ -2,13 +2,15 @@ package runner
 
 import (
 	"path"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/internal/scenario"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
-	"ksim/sim/controlplane/apiserver"
+	"ksim/sim/controlplane"
 	"ksim/sim/shell"
 )
 
@@ -41,6 +43,33 @@ func (r *ScenarioRun) awaitRestoredPods() error {
 	return r.restoreWebhooks()
 }
 
+// reportReplacedDumpPods gives a notice if pods that are Ready in the dump have been deleted, as in a rollout that goes on while the copy
+// starts. The pods of Jobs do not count. It does nothing once manifests have been applied, because those may be meant to replace pods.
+func (r *ScenarioRun) reportReplacedDumpPods() {
+	if r.Scenario.Dump == nil || len(r.appliedObjects) > 0 {
+		return
+	}
+	stillExists := map[types.UID]bool{}
+	for _, pod := range r.actualClusterState.Objects(api.Pods) {
+		stillExists[pod.GetUID()] = pod.GetDeletionTimestamp() == nil
+	}
+	var names []string
+	for _, obj := range r.Scenario.Dump.List(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		if stillExists[pod.UID] || pod.DeletionTimestamp != nil || !r.Scenario.Dump.PodWasReady(pod) {
+			continue
+		}
+		workload, hasWorkload := api.WorkloadOf(pod)
+		if hasWorkload && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, workload.Kind) {
+			names = append(names, workload.Key.String())
+		}
+	}
+	if len(names) > 0 {
+		r.Kernel.ReportUnmodeled("", "pods of the dump ("+listFirstNames(names)+") were deleted while the copy started, for example by a "+
+			"rollout in progress", "the real pods may be on other nodes, so take a new dump when the workloads are at rest")
+	}
+}
+
 // restoreWebhooks creates the copied cluster's webhook configurations, after waiting for Services to become reachable.
 func (r *ScenarioRun) restoreWebhooks() error {
 	if r.Scenario.Dump.WebhookConfigsJSON == nil {
@@ -54,7 +83,7 @@ func (r *ScenarioRun) restoreWebhooks() error {
 		return err
 	}
 	// This field manager suppresses notices about unmodeled input. Package dump already reports its own for these webhooks.
-	create := "kubectl create --field-manager " + apiserver.InstallerFieldManager + " -f " + file
+	create := "kubectl create --field-manager " + controlplane.InstallerFieldManager + " -f " + file
 	return r.runSetupScript(shell.NewSession(r.Cluster, spec.AdminMachineName), create, 0)
 }
 

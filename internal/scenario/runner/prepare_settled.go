@@ -41,43 +41,63 @@ func (r *ScenarioRun) useFastStartIfClusterIsLarge() {
 func (r *ScenarioRun) isFastStartOn() bool { return controlplane.SettlingOf(r.Kernel).On }
 
 // applyWorkloads calls apply, which must create or change the given objects. It then turns on the fast start if the workloads in r.awaited
-// have made the cluster large. In the fast start, the DaemonSets among the objects get their pods before all others.
+// have made the cluster large. Even in the fast start, workloads at first create their pods at the usual rate.
 func (r *ScenarioRun) applyWorkloads(refs []scenario.ObjectRef, apply func() error) error {
-	daemonSets := slices.DeleteFunc(slices.Clone(refs), func(ref scenario.ObjectRef) bool { return ref.Resource != api.DaemonSets })
+	r.reportReplacedDumpPods()
+	r.appliedObjects = append(r.appliedObjects, refs...)
 	settling := controlplane.SettlingOf(r.Kernel)
-	settling.DaemonSetsFirst = len(daemonSets) > 0
-	defer func() { settling.DaemonSetsFirst = false }()
+	settling.LimitsPodCreation = true
+	defer func() { settling.LimitsPodCreation = false }()
 	if err := apply(); err != nil {
 		return err
 	}
 	r.useFastStartIfClusterIsLarge()
-	if !settling.On || !settling.DaemonSetsFirst {
+	if !settling.On {
 		return nil
 	}
-	return r.waitUntilPodsExist(daemonSets)
+	return r.waitWhileWorkloadsCompete(refs)
 }
 
-// waitUntilPodsExist runs the cluster until the workloads have created all their pods, or have stopped creating any, for example because of
-// a quota.
-func (r *ScenarioRun) waitUntilPodsExist(workloads []scenario.ObjectRef) error {
-	uncreated, uncreatedAtLastCheck := 0, -1
-	incomplete := func() (names []string) {
-		uncreated = 0
+// limitedCreationPeriod is how long workloads create their pods at the usual rate in the fast start. A heuristic: it is enough for about
+// 200 pods of each controller, and for a small StatefulSet whose pods start quickly.
+const limitedCreationPeriod = 10 * time.Second
+
+// waitWhileWorkloadsCompete runs the cluster until at most one of the given objects still has pods to create. It gives up after
+// limitedCreationPeriod, and then records the remaining workloads in r.competingWorkloads.
+func (r *ScenarioRun) waitWhileWorkloadsCompete(refs []scenario.ObjectRef) error {
+	competitors := func() (names []string) {
 		owned := r.podsByOwner()
-		for _, obj := range r.currentObjects(workloads) {
-			if count := countUncreatedPods(obj, owned[obj.GetUID()]); count > 0 {
-				uncreated += count
-				names = append(names, obj.GetName())
+		for _, obj := range r.currentObjects(refs) {
+			if countUncreatedPods(obj, owned[obj.GetUID()]) > 0 {
+				names = append(names, api.TraceObjectName(obj))
 			}
+		}
+		if len(names) < 2 {
+			return nil
 		}
 		return names
 	}
-	_, err := r.runUntilNothingMissing(incomplete, controlplane.SettlingBatchPeriod, func(sim.Time) bool {
-		isStuck := uncreatedAtLastCheck >= 0 && uncreated >= uncreatedAtLastCheck
-		uncreatedAtLastCheck = uncreated
-		return isStuck
-	})
+	remaining, err := r.runUntilNothingMissing(competitors, limitedCreationPeriod, func(sim.Time) bool { return true })
+	r.competingWorkloads = append(r.competingWorkloads, remaining...)
 	return err
+}
+
+// reportCompetitionInFastStart gives a notice if the fast start has lifted the rate limits while several workloads were creating pods, and one of
+// those has not got room or quota for all of them.
+func (r *ScenarioRun) reportCompetitionInFastStart() {
+	if len(r.competingWorkloads) == 0 {
+		return
+	}
+	warnings := r.latestWarnings()
+	for _, w := range r.awaitedWorkloads() {
+		isRefused := countUncreatedPods(w.object, w.pods) > 0 && creationError(w.object, warnings) != ""
+		lacksPods := isRefused || slices.ContainsFunc(w.pods, isUnschedulable)
+		if lacksPods && slices.Contains(r.competingWorkloads, api.TraceObjectName(w.object)) {
+			r.Kernel.ReportUnmodeled("", "the pods of "+listFirstNames(r.competingWorkloads)+" were created without rate limits before 0:00, "+
+				"because the cluster is large, and not all of them fit", "on a real cluster, other pods may get the room or the quota")
+			return
+		}
+	}
 }
 
 // finishFastStart turns off the fast start, after all components have caught up with the pods.
@@ -114,15 +134,15 @@ func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 // manifestJobsWithEndedPods returns the names of the manifests' Jobs that have had a pod end. That pod may be gone, because a Job deletes
 // its pods at its deadline, and ttlSecondsAfterFinished deletes the Job itself.
 func (r *ScenarioRun) manifestJobsWithEndedPods() []string {
-	refs := slices.DeleteFunc(slices.Clone(r.Scenario.ManifestObjects()), func(ref scenario.ObjectRef) bool { return ref.Resource != api.Jobs })
-	isUntouched := map[scenario.ObjectRef]bool{}
+	refs := slices.DeleteFunc(slices.Clone(r.appliedObjects), func(ref scenario.ObjectRef) bool { return ref.Resource != api.Jobs })
+	existsWithoutEndedPods := map[scenario.ObjectRef]bool{}
 	for _, obj := range r.currentObjects(refs) {
 		status := obj.(*batchv1.Job).Status
-		isUntouched[refOf(obj)] = status.Succeeded == 0 && status.Failed == 0
+		existsWithoutEndedPods[refOf(obj)] = status.Succeeded == 0 && status.Failed == 0
 	}
 	var names []string
 	for _, ref := range refs {
-		if !isUntouched[ref] {
+		if !existsWithoutEndedPods[ref] {
 			names = append(names, api.TraceNameForResource(api.Jobs, ref.Namespace, ref.Name))
 		}
 	}
@@ -145,7 +165,7 @@ func (r *ScenarioRun) describePodsNotYetReady() []string {
 func (r *ScenarioRun) manifestWorkloadsWithPod(matches func(*corev1.Pod) bool) []string {
 	var names []string
 	owned := r.podsByOwner()
-	for _, obj := range r.currentObjects(r.Scenario.ManifestObjects()) {
+	for _, obj := range r.currentObjects(r.appliedObjects) {
 		name := api.TraceObjectName(obj)
 		hasOwnWarning := slices.ContainsFunc(r.missingPods, func(m MissingPods) bool { return m.Workload == name })
 		if !hasOwnWarning && slices.ContainsFunc(owned[obj.GetUID()], matches) {

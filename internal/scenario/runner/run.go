@@ -111,10 +111,12 @@ type ScenarioRun struct {
 	expectationsDependOnTime bool // true if any expectation reads the scenario time t
 	timeAdvancedTo           time.Duration
 	eventCount               int
-	interrupted              bool           // true once finishInterrupted has ended the run
-	pastFirstPhase           bool           // true once StartPhase has begun a later phase of the run
-	rollouts                 rolloutSet     // the workloads that the user's manifests created or changed in a copied cluster
-	awaited                  awaitedObjects // the objects whose pods should be up at time zero
+	interrupted              bool                 // true once finishInterrupted has ended the run
+	pastFirstPhase           bool                 // true once StartPhase has begun a later phase of the run
+	rollouts                 rolloutSet           // the workloads that the user's manifests created or changed in a copied cluster
+	awaited                  awaitedObjects       // the objects whose pods should be up at time zero
+	appliedObjects           []scenario.ObjectRef // the objects of the manifests, also of those that are applied to a copied cluster
+	competingWorkloads       []string             // the workloads that were creating pods side by side when the fast start lifted the rate limits
 	missingPods              []MissingPods
 	unschedulableAtStart     []MissingPods
 	startupBacklog           []string         // warnings about what was not ready at time zero, such as outdated endpoints

@@ -14,10 +14,8 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/fields"
+	"ksim/sim/controlplane"
 )
-
-// InstallerFieldManager is the field manager with which ksim itself creates objects through kubectl. These objects cause no sim.Notice.
-const InstallerFieldManager = "ksim-installer"
 
 // clusterUserAgents are the beginnings of the user agents of the programs that install, run and observe a cluster.
 var clusterUserAgents = []string{"kubelet/", "kube-", "kubeadm/", "probe/"}
@@ -26,7 +24,7 @@ var clusterUserAgents = []string{"kubelet/", "kube-", "kubeadm/", "probe/"}
 // themselves or derive objects from others. A mirror pod counts, because it is the copy of a manifest that users can write.
 func (q *request) isWrittenByUser(obj api.Object) bool {
 	if q.isFromExternalClient() {
-		return q.FieldManager != InstallerFieldManager
+		return q.FieldManager != controlplane.InstallerFieldManager
 	}
 	if q.Resource == api.Pods && q.Verb == api.Create && obj.GetAnnotations()[corev1.MirrorPodAnnotationKey] != "" {
 		return true

@@ -165,9 +165,11 @@ func (k *kubectl) parseFlags(args []string) error {
 // reportNewerSyntax gives a notice if the command, or one of the flags that were given, came after this kubectl's release. They are not
 // refused, so that a scenario can still set itself up when it is run with an older release.
 func (k *kubectl) reportNewerSyntax() {
+	if k.hasFlag("field-manager") && k.stringFlag("field-manager") == controlplane.InstallerFieldManager {
+		return
+	}
 	report := func(name string) {
-		k.Env.Machine.ReportUnmodeled(fmt.Sprintf("%s is accepted, although kubectl v1.%d does not have it", name, k.clientMinor()),
-			"a real one fails")
+		k.Env.Machine.ReportUnmodeled(fmt.Sprintf("%s does not exist in v1.%d, but ksim runs it", name, k.clientMinor()), "a real kubectl refuses it")
 	}
 	if k.command.IsMissingIn(k.clientMinor()) {
 		if k.verb != "debug" { // runDebug refuses, as the real kubectl does.
