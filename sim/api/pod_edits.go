@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -32,6 +33,11 @@ func WorkloadOf(pod *corev1.Pod) (key WorkloadKey, ok bool) {
 		key.Name = deployment
 	}
 	return key, true
+}
+
+// RevisionOfPod returns the hash of the template from which a Deployment, a StatefulSet or a DaemonSet has created a pod, and "" for other pods.
+func RevisionOfPod(pod *corev1.Pod) string {
+	return cmp.Or(pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey], pod.Labels[appsv1.ControllerRevisionHashLabelKey])
 }
 
 // PodEdits are changes applied to each new pod of a workload when ksim simulates a dump of a real cluster. They stand in for programs

@@ -9,7 +9,7 @@ import (
 
 // Settling is the switch for the fast start of a large cluster. It has no counterpart in Kubernetes. While it is on, components
 // make their usual decisions, but skip work that has no lasting effect on the cluster's state:
-//   - Clients have no rate limits, except as LimitsPodCreation says.
+//   - Clients have no rate limits, except for creating pods while LimitsPodCreation is set.
 //   - Events of the type Normal are not written.
 //   - Kubelets do not report the statuses through which a starting pod passes.
 //   - The controllers of ReplicaSets, PodDisruptionBudgets and endpoints handle the changes of pods in batches.

@@ -171,8 +171,12 @@ func TestASettledStartGivesANoticeIfItMayHaveDecidedWhichPodsFit(t *testing.T) {
 	for cpu, givesNotice := range map[string]bool{"100m": false, "1": true} {
 		manifests := []string{workloadRequesting(cpu, "Deployment", "a", 300), workloadRequesting(cpu, "Deployment", "b", 300)}
 		run := simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", manifests, "1s true")
-		assert.Equal(t, givesNotice, strings.Contains(fmt.Sprint(run.Result.Unmodeled), "were created without rate limits"), cpu)
+		assert.Equal(t, givesNotice, strings.Contains(fmt.Sprint(run.Result.Unmodeled), "room or quota ran out"), cpu)
 	}
+	// The order in which pods are created does not matter to those that no node would ever take.
+	misplaced := strings.Replace(workloadRequesting("100m", "Deployment", "b", 300), "containers:", "nodeSelector: {gpu: large}, containers:", 1)
+	manifests := []string{workloadRequesting("100m", "Deployment", "a", 300), misplaced}
+	assert.Empty(t, simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", manifests, "1s true").Result.Unmodeled)
 }
 
 func TestTheMirrorPodsOfADeletedNodeAreNamed(t *testing.T) {

@@ -66,16 +66,29 @@ func (v *inventory) unexplainedPodRefusal(c *workloadCandidate) string {
 	return ""
 }
 
-// losesPodsToRollout reports whether a rollout later replaces one of the pods that are ready at the time when a disruption would start.
+// losesPodsToRollout reports whether a workload is in a rollout, and later loses an old pod that is ready when a disruption would start.
 func (v *inventory) losesPodsToRollout(c *workloadCandidate) bool {
 	for _, part := range c.parts {
 		revision := v.newestRevision(part)
 		isReplaced := func(pod *corev1.Pod) bool {
-			return isServing(pod) && revisionOf(pod) != revision && v.podsAtEnd[pod.UID] == nil
+			return isServing(pod) && api.RevisionOfPod(pod) != revision && v.podsAtEnd[pod.UID] == nil
 		}
-		if revision != "" && slices.ContainsFunc(part.pods, isReplaced) {
+		if revision != "" && replacesOldPods(part.object) && slices.ContainsFunc(part.pods, isReplaced) {
 			return true
 		}
+	}
+	return false
+}
+
+// replacesOldPods reports whether a controller replaces the pods of an old template by itself.
+func replacesOldPods(controller api.Object) bool {
+	switch c := controller.(type) {
+	case *appsv1.Deployment:
+		return !c.Spec.Paused
+	case *appsv1.StatefulSet:
+		return c.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType
+	case *appsv1.DaemonSet:
+		return c.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType
 	}
 	return false
 }
@@ -220,7 +233,7 @@ func (v *inventory) whyCreationFails(c *workloadCandidate) string {
 func (v *inventory) whyNewPodsNeverRan(c *workloadCandidate) string {
 	for _, part := range c.parts {
 		revision := v.newestRevision(part)
-		isOld := func(pod *corev1.Pod) bool { return revisionOf(pod) != revision }
+		isOld := func(pod *corev1.Pod) bool { return api.RevisionOfPod(pod) != revision }
 		if revision == "" || !slices.ContainsFunc(part.pods, isOld) {
 			continue
 		}
@@ -250,10 +263,6 @@ func countRestarts(pod *corev1.Pod) int32 {
 		restarts += s.RestartCount
 	}
 	return restarts
-}
-
-func revisionOf(pod *corev1.Pod) string {
-	return cmp.Or(pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey], pod.Labels[appsv1.ControllerRevisionHashLabelKey])
 }
 
 // newestRevision returns the revision hash that the pods of a controller's current template have as a label, or "" if it is unknown.

@@ -141,9 +141,9 @@ func (r *runIndex) wasReplacedBeforeStart(p *PodLifecycle) bool {
 		return false
 	}
 	switch objectKind(p.Owner) {
-	case "statefulset", "daemonset": // They wait until the old pod is gone.
+	case "statefulset", "daemonset": // These controllers wait until the old pod is gone.
 		return false
-	case "job": // It waits for its backoff delay.
+	case "job": // A Job waits for its backoff delay.
 		return r.run.Before == nil || !r.run.Before.jobsLackingPods[p.Owner]
 	}
 	return true

@@ -329,19 +329,28 @@ func queryableObjects(run *RunRecord) []string {
 		for _, m := range run.Before.Machines { // include machines that have no events
 			names["machine/"+m.Name] = true
 		}
-		for w := range elementPointers(run.Before.Workloads) {
-			names[w.traceName()] = true
-		}
-	}
-	for _, p := range run.Pods { // The pods of a dump may have no events, for example on a node that was already lost.
-		names[p.Name] = true
-		if objectKind(p.Owner) == "job" {
-			names[p.Owner] = true
-		}
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool { // any order: the keys are sorted
 		return slices.Contains([]string{"", "event", "step", "command", "client", "scenario"}, objectKind(name))
 	})
+}
+
+// workloadsAndPods returns the sorted names of a run's workloads, Jobs and pods. Those of a dump need not have any events.
+func workloadsAndPods(run *RunRecord) []string {
+	var names []string
+	if run.Before != nil {
+		for w := range elementPointers(run.Before.Workloads) {
+			names = append(names, w.traceName())
+		}
+	}
+	for _, p := range run.Pods {
+		names = append(names, p.Name)
+		if objectKind(p.Owner) == "job" {
+			names = append(names, p.Owner)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // nameForms returns the names by which a user can refer to an object.
@@ -919,6 +928,9 @@ func (r *RunRecord) explainFirstFailedRequest(probe *runner.TrafficResult, at ti
 func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Explanation, error) {
 	all := queryableObjects(r)
 	found := matchObjects(name, all)
+	if len(found) == 0 {
+		found = matchObjects(name, workloadsAndPods(r))
+	}
 	if len(found) == 0 {
 		if probe := findFirst(r.Traffic, func(t *runner.TrafficResult) bool { return "traffic/"+t.Name == name }); probe != nil {
 			return r.explainFirstFailedRequest(probe, at, verbose)

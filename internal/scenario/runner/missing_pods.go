@@ -152,7 +152,7 @@ func (r *ScenarioRun) countMissingPods(w awaitedWorkload) (missing int, example 
 			return 0, nil // the later pods are waiting for this one, so they do not count as missing
 		case isIntended:
 			missing--
-		case pod.DeletionTimestamp != nil && example != nil: // Its successor explains more.
+		case pod.DeletionTimestamp != nil && example != nil: // A pod that is being deleted is the example only if there is no other.
 		case example == nil || example.DeletionTimestamp != nil || ContainerFailure(example) == "" && ContainerFailure(pod) != "":
 			example = pod
 		}

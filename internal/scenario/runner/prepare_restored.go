@@ -43,15 +43,20 @@ func (r *ScenarioRun) awaitRestoredPods() error {
 	return r.restoreWebhooks()
 }
 
-// reportReplacedDumpPods gives a notice if pods that are Ready in the dump have been deleted, as in a rollout that goes on while the copy
-// starts. The pods of Jobs do not count. It does nothing once manifests have been applied, because those may be meant to replace pods.
+// reportReplacedDumpPods gives a notice if a rollout has gone on while the copy started: a pod that is Ready in the dump has been deleted,
+// and its workload has a pod of another revision. It does nothing once manifests have been applied, because those may start rollouts.
 func (r *ScenarioRun) reportReplacedDumpPods() {
 	if r.Scenario.Dump == nil || len(r.appliedObjects) > 0 {
 		return
 	}
 	stillExists := map[types.UID]bool{}
-	for _, pod := range r.actualClusterState.Objects(api.Pods) {
-		stillExists[pod.GetUID()] = pod.GetDeletionTimestamp() == nil
+	revisions := map[api.WorkloadKey][]string{}
+	for _, obj := range r.actualClusterState.Objects(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		stillExists[pod.UID] = pod.DeletionTimestamp == nil
+		if workload, hasWorkload := api.WorkloadOf(pod); hasWorkload && !slices.Contains(revisions[workload], api.RevisionOfPod(pod)) {
+			revisions[workload] = append(revisions[workload], api.RevisionOfPod(pod))
+		}
 	}
 	var names []string
 	for _, obj := range r.Scenario.Dump.List(api.Pods) {
@@ -59,14 +64,15 @@ func (r *ScenarioRun) reportReplacedDumpPods() {
 		if stillExists[pod.UID] || pod.DeletionTimestamp != nil || !r.Scenario.Dump.PodWasReady(pod) {
 			continue
 		}
-		workload, hasWorkload := api.WorkloadOf(pod)
-		if hasWorkload && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, workload.Kind) {
+		workload, _ := api.WorkloadOf(pod)
+		isAnotherRevision := func(revision string) bool { return revision != api.RevisionOfPod(pod) }
+		if slices.ContainsFunc(revisions[workload], isAnotherRevision) {
 			names = append(names, workload.Key.String())
 		}
 	}
 	if len(names) > 0 {
-		r.Kernel.ReportUnmodeled("", "pods of the dump ("+listFirstNames(names)+") were deleted while the copy started, for example by a "+
-			"rollout in progress", "the real pods may be on other nodes, so take a new dump when the workloads are at rest")
+		r.Kernel.ReportUnmodeled("", "rollouts that are in progress in the dump ("+listFirstNames(names)+") replaced pods before 0:00",
+			"the real pods may be on other nodes, so take a new dump when the rollouts have ended")
 	}
 }
 

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
@@ -82,22 +83,29 @@ func (r *ScenarioRun) waitWhileWorkloadsCompete(refs []scenario.ObjectRef) error
 	return err
 }
 
-// reportCompetitionInFastStart gives a notice if the fast start has lifted the rate limits while several workloads were creating pods, and one of
-// those has not got room or quota for all of them.
+// reportCompetitionInFastStart gives a notice if the fast start has lifted the rate limits while several workloads were creating pods, and
+// one of those has run out of room or quota.
 func (r *ScenarioRun) reportCompetitionInFastStart() {
 	if len(r.competingWorkloads) == 0 {
 		return
 	}
 	warnings := r.latestWarnings()
 	for _, w := range r.awaitedWorkloads() {
-		isRefused := countUncreatedPods(w.object, w.pods) > 0 && creationError(w.object, warnings) != ""
-		lacksPods := isRefused || slices.ContainsFunc(w.pods, isUnschedulable)
-		if lacksPods && slices.Contains(r.competingWorkloads, api.TraceObjectName(w.object)) {
-			r.Kernel.ReportUnmodeled("", "the pods of "+listFirstNames(r.competingWorkloads)+" were created without rate limits before 0:00, "+
-				"because the cluster is large, and not all of them fit", "on a real cluster, other pods may get the room or the quota")
+		lacksQuota := countUncreatedPods(w.object, w.pods) > 0 && strings.Contains(creationError(w.object, warnings), "exceeded quota")
+		if (lacksQuota || slices.ContainsFunc(w.pods, lacksRoom)) && slices.Contains(r.competingWorkloads, api.TraceObjectName(w.object)) {
+			r.Kernel.ReportUnmodeled("", "room or quota ran out before 0:00, while a large cluster creates pods without rate limits",
+				"on a real cluster, other workloads may be the ones that lack pods")
 			return
 		}
 	}
+}
+
+// lacksRoom reports whether the scheduler has rejected a node for a pod because other pods use up its resources or host ports.
+func lacksRoom(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		isMentioned := func(reason string) bool { return strings.Contains(c.Message, reason) }
+		return c.Type == corev1.PodScheduled && slices.ContainsFunc([]string{"Insufficient ", "Too many pods", "free ports"}, isMentioned)
+	})
 }
 
 // finishFastStart turns off the fast start, after all components have caught up with the pods.
@@ -114,6 +122,9 @@ func (r *ScenarioRun) finishFastStart() error {
 // takes longer in virtual time, so an early fault can miss a short-lived pod that it would hit in a small cluster.
 func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 	hasEnded := func(pod *corev1.Pod) bool {
+		if dump := r.Scenario.Dump; dump != nil && dump.PodFailure(pod) != "" {
+			return false // It keeps failing as in the dump.
+		}
 		return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 			return c.State.Terminated != nil || c.LastTerminationState.Terminated != nil
 		})
@@ -135,6 +146,11 @@ func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 // its pods at its deadline, and ttlSecondsAfterFinished deletes the Job itself.
 func (r *ScenarioRun) manifestJobsWithEndedPods() []string {
 	refs := slices.DeleteFunc(slices.Clone(r.appliedObjects), func(ref scenario.ObjectRef) bool { return ref.Resource != api.Jobs })
+	if dump := r.Scenario.Dump; dump != nil { // The status of these Jobs also counts the pods that ended in the real cluster.
+		for _, job := range dump.List(api.Jobs) {
+			refs = slices.DeleteFunc(refs, func(ref scenario.ObjectRef) bool { return ref == refOf(job) })
+		}
+	}
 	existsWithoutEndedPods := map[scenario.ObjectRef]bool{}
 	for _, obj := range r.currentObjects(refs) {
 		status := obj.(*batchv1.Job).Status

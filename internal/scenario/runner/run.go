@@ -115,7 +115,7 @@ type ScenarioRun struct {
 	pastFirstPhase           bool                 // true once StartPhase has begun a later phase of the run
 	rollouts                 rolloutSet           // the workloads that the user's manifests created or changed in a copied cluster
 	awaited                  awaitedObjects       // the objects whose pods should be up at time zero
-	appliedObjects           []scenario.ObjectRef // the objects of the manifests, also of those that are applied to a copied cluster
+	appliedObjects           []scenario.ObjectRef // the objects of the manifests, including those applied to a copied cluster
 	competingWorkloads       []string             // the workloads that were creating pods side by side when the fast start lifted the rate limits
 	missingPods              []MissingPods
 	unschedulableAtStart     []MissingPods

@@ -169,7 +169,7 @@ func (k *kubectl) reportNewerSyntax() {
 		return
 	}
 	report := func(name string) {
-		k.Env.Machine.ReportUnmodeled(fmt.Sprintf("%s does not exist in v1.%d, but ksim runs it", name, k.clientMinor()), "a real kubectl refuses it")
+		k.Env.Machine.ReportUnmodeled(fmt.Sprintf("%s does not exist in kubectl v1.%d, but ksim runs it", name, k.clientMinor()), "a real one refuses it")
 	}
 	if k.command.IsMissingIn(k.clientMinor()) {
 		if k.verb != "debug" { // runDebug refuses, as the real kubectl does.

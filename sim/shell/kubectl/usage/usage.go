@@ -11,8 +11,8 @@ import (
 
 // Models the tree of commands of kubectl (pkg/cmd/cmd.go, v0.36), which tools/upstream generates from the kubectl
 // library. Leaves out: the wording of older releases. A command or flag that an older kubectl lacks may work all the same, with a
-// notice. Those notices come from real programs of v1.17 to v1.34, except v1.19 and v1.26 to v1.28. So there is none for what was added
-// up to v1.17, and none for a new value of an old flag. In those four releases, some notices are missing.
+// notice. Those notices come from real programs of v1.17 to v1.34. Some are missing for v1.19 and v1.26 to v1.28, which were not
+// recorded. There is none for what was added up to v1.17, and none for a new value of an old flag.
 
 var (
 	// commandTree has one line per command, followed by an indented line for each of its flags.
