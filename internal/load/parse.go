@@ -2,6 +2,7 @@ package load
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,7 +13,7 @@ import (
 	"ksim/internal/teach/incident"
 )
 
-// CheckIsScenario returns an error if a file is one of ksim's other formats: an exam, a topology with a policy, or a part of
+// CheckIsScenario returns an error if a file is one of ksim's other formats: an exam, a topology, or a part of
 // generated incidents. The error names the commands that take such a file.
 func CheckIsScenario(name string, data []byte) error {
 	if incident.IsComplaint(data) {
@@ -26,8 +27,15 @@ func CheckIsScenario(name string, data []byte) error {
 	if drill.IsExam(data) {
 		return fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site", name)
 	}
-	if source.HasTopLevelKey(data, "policy") && source.HasTopLevelKey(data, "cluster") && !source.HasTopLevelKey(data, "ksim") {
+	hasKey := func(key string) bool { return source.HasTopLevelKey(data, key) }
+	if hasKey("ksim") || !hasKey("cluster") {
+		return nil
+	}
+	if hasKey("policy") {
 		return fmt.Errorf("%s is a topology, not a scenario; ksim topology show checks it, and ksim topology compare tests its policy", name)
+	}
+	if !scenario.IsManifest(data) && !slices.ContainsFunc([]string{"name", "manifests", "steps", "expect"}, hasKey) {
+		return fmt.Errorf(`%s is a topology, not a scenario; ksim topology show checks it. To make it a scenario, add "ksim: 1" and a name`, name)
 	}
 	return nil
 }

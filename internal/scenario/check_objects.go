@@ -107,6 +107,10 @@ func (m *manifestChecker) checkItems(raw map[string]any) {
 		m.errorAtYAMLNode(list, "%v", err)
 		return
 	}
+	if token, _, _ := unstructured.NestedString(raw, "metadata", "continue"); token != "" {
+		m.warn("metadata.continue", list.Get("metadata").Get("continue"),
+			"the List is one page of a longer one (metadata.continue); make sure that the other pages are given too")
+	}
 	for i, item := range items.Items {
 		value, ok := values[i].(map[string]any)
 		m.root = item
