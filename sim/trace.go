@@ -67,6 +67,7 @@ func (e *Event) IsFault() bool { return e.Level == LevelFault && !e.IsUserAction
 //	TaintAdded             Name: key:effect; How: EvictionDisabled if no controller acts on a NoExecute taint
 //	TaintRemoved           Name: key:effect; How: why a NoExecute taint was removed (NodeReady, NewController,
 //	                       AllNotReady)
+//	EvictionScheduled      Name: the taint's key; How: Terminating if the pod is already being deleted
 //	TaintManagerEviction   Name: the taint's key; How: Cancelled if the pod is no longer to be evicted
 //	LeaderElection         How: Acquired (the Lease had no holder), Released (the holder gave it up), Expired (the
 //	                       holder stopped renewing), Again (the same holder reacquired it), NotRenewed (the leader

@@ -11,8 +11,9 @@ import (
 // make their usual decisions, but skip work that has no lasting effect on the cluster's state:
 //   - Clients have no rate limits, except for creating pods while LimitsPodCreation is set.
 //   - Events of the type Normal are not written.
-//   - Kubelets do not report the statuses through which a starting pod passes.
-//   - The controllers of ReplicaSets, PodDisruptionBudgets and endpoints handle the changes of pods in batches.
+//   - Kubelets do not report the statuses through which a starting pod passes, unless it has a DNS name of its own.
+//   - The controllers of ReplicaSets, PodDisruptionBudgets and endpoints handle the changes of pods in batches, except for Services
+//     with publishNotReadyAddresses.
 type Settling struct {
 	On bool
 	// LimitsPodCreation keeps the rate limits for requests that create pods. Those limits decide which workload gets scarce room or quota:

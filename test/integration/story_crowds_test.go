@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
 )
 
 func TestTheJobsOfACronJobCountAsOneWorkload(t *testing.T) {
@@ -183,4 +185,23 @@ func TestTheMirrorPodsOfADeletedNodeAreNamed(t *testing.T) {
 	run := simulatedRun(t, "duration: 90s\ncluster: {controlPlanes: 3, workers: 1}", nil,
 		"1s fault crash cp-1; kubectl --server https://cp-2:6443 delete node cp-1")
 	assert.Regexp(t, `kube-scheduler[^:]*: deleted without grace`, timelineOf(run))
+}
+
+func TestWhyDoesNotAnnounceTheDeletionOfAPodThatIsAlreadyTerminating(t *testing.T) {
+	run := simulatedRunWith(t, runner.Options{OmitEvents: true, AllEvents: true}, "duration: 2m\ncluster: "+threeWorkers,
+		[]string{podOnWorker1("old", ""), podOnWorker1("kept", "")}, "1s fault crash worker-1; kubectl delete pod old --wait=false")
+	assert.Contains(t, explanationOf(t, run, "pod/kept"), "to be deleted in 300 s")
+	assert.NotContains(t, explanationOf(t, run, "pod/old"), "to be deleted in")
+	assert.Contains(t, explanationOf(t, run, "pod/old"), "already Terminating")
+}
+
+func TestAPodWithAnInitContainerWaitsForAVolumeOnlyUntilItIsMounted(t *testing.T) {
+	pod := podOnWorker1("web", `volumes: [{name: v, configMap: {name: late}}],
+		initContainers: [{name: i, image: busybox, command: [sleep, "9999"], volumeMounts: [{name: v, mountPath: /v}]}],`)
+	for step, want := range map[string]string{"true": "waiting for a volume", "kubectl create configmap late": "init container i has not"} {
+		run := simulatedRun(t, "duration: 3m\ncluster: "+threeWorkers, []string{pod}, "1s "+step)
+		i := slices.IndexFunc(run.Pods, func(p *story.PodLifecycle) bool { return p.Name == "pod/default/web" })
+		assert.Contains(t, run.Pods[i].InitialWaitReason, "waiting for a volume")
+		assert.Contains(t, run.Pods[i].WaitReason, want)
+	}
 }

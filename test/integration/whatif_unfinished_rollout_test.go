@@ -4,6 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"ksim/internal/plan/whatif"
+	"ksim/internal/scenario"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -51,4 +55,16 @@ func TestARolloutInADumpIsNotFinishedWhileTheCopyStarts(t *testing.T) {
 			assert.Contains(t, baseline.NotExamined[0].Why, c.want)
 		})
 	}
+}
+
+func TestAnEvictionFromALostNodeIsNotMistakenForARollout(t *testing.T) {
+	c := clusterInRollout("StatefulSet", "replicas: 3, updateStrategy: {type: OnDelete},", readyPodStatusSince("10:00"))
+	c.replaceFirst(`{name: a, creationTimestamp: "2026-06-10T14:00:00Z"},
+  status: {`, `{name: a, creationTimestamp: "2026-06-10T14:00:00Z"},
+  spec: {taints: [{key: node.kubernetes.io/unreachable, effect: NoExecute, timeAdded: "2026-06-10T13:59:55Z"}]},
+  status: {conditions: [{type: Ready, status: Unknown, lastTransitionTime: "2026-06-10T13:59:55Z"}], `)
+	c.replaceFirst("spec: {nodeName: a,", "spec: {nodeName: a, tolerations: ["+defaultToleration+"],")
+	baseline, err := whatif.RunBaseline(scenario.CopyOfDump(mustReadDump(t, c.String())), "", 10*time.Minute, nil)
+	require.NoError(t, err)
+	assert.Empty(t, baseline.NotExamined)
 }

@@ -87,7 +87,9 @@ func NotReadyReason(pod *corev1.Pod) string {
 		}
 	}
 	for _, c := range pod.Status.InitContainerStatuses {
-		if c.State.Terminated == nil && !ptr.Deref(c.Started, false) {
+		spec := api.FindContainer(&pod.Spec, c.Name)
+		isStartedSidecar := spec != nil && api.IsSidecar(spec) && ptr.Deref(c.Started, false)
+		if c.State.Running != nil && !isStartedSidecar {
 			return "init container " + c.Name + " has not finished"
 		}
 	}
@@ -287,9 +289,14 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 func (run *RunRecord) podCreationFailure(w *Workload) string {
 	states := run.IndexStates()
 	for _, e := range slices.Backward(run.Trace) {
-		if e.Reason == "FailedCreate" && e.T <= run.Start && states.workloadOf(e.Object) == w.traceName() {
-			return "; no pod can be created: " + e.Message
+		isAttempt := e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate"
+		if !isAttempt || e.T > run.Start || states.workloadOf(e.Object) != w.traceName() {
+			continue
 		}
+		if e.Reason == "SuccessfulCreate" { // Any earlier failure is over.
+			return ""
+		}
+		return "; no pod can be created: " + e.Message
 	}
 	return ""
 }

@@ -42,6 +42,7 @@ EvictionScheduled:
   tone: loss
   said: "to be deleted in $wait unless $related returns first: it tolerates the taint $taint for that long"
 EvictionScheduled/OtherTaint: {said: "to be deleted in $wait unless $related loses the taint $taint first: it tolerates it for that long"}
+EvictionScheduled/Terminating: {said: "gets an eviction timer of $wait for the taint $taint, although it is already Terminating"}
 DeletionByPodGC: {rank: applications, next: is deleted by the pod garbage collector}
 FullDisruption: {rank: cluster, next: "stop: all nodes are NotReady"}
 FullDisruptionEnded: {}

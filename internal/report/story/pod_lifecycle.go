@@ -480,7 +480,7 @@ func (r *Recorder) recordVolumeWaits() {
 	for _, object := range r.clusterState.Objects(api.Events) {
 		e := object.(*corev1.Event)
 		p := r.podsByKey[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name]
-		if begins(p) && (e.Reason == "FailedMount" || e.Reason == "FailedAttachVolume" && p.MountsPVC) {
+		if begins(p) && e.InvolvedObject.UID == p.uid && (e.Reason == "FailedMount" || e.Reason == "FailedAttachVolume" && p.MountsPVC) {
 			p.WaitReason = "waiting for a volume: " + e.Message
 			p.waitKind = podWaitVolume
 		}

@@ -279,7 +279,7 @@ func eventWordingVariant(e *sim.Event) string {
 		return "Own"
 	case e.Reason == "EvictionRefused" && e.Count > e.Total: // the PodDisruptionBudget's status has not been recomputed yet
 		return "NotCounted"
-	case e.Reason == "EvictionScheduled" && !isLostNodeTaint(e.Name):
+	case e.Reason == "EvictionScheduled" && e.How == "" && !isLostNodeTaint(e.Name):
 		return "OtherTaint"
 	case e.How == "" && e.Setting != "":
 		return "Waited"

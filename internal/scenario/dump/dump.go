@@ -148,6 +148,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	d.keysInFiles = maps.Clone(d.objectStore.indexByKey)
 	d.synthesizeMissing(notes)
 	d.inferDefaultPriorityClass(notes)
+	d.resolvePriorities(notes)
 	d.addDefaultTolerations(notes)
 	d.dropUnservedAPIServices(notes)
 	if err := d.extractWebhooks(notes); err != nil {

@@ -1,10 +1,13 @@
 package dump
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim/api"
@@ -28,6 +31,32 @@ func (s *objectStore) linkOwnersByName(lacksUID map[storeKey]bool) {
 			}
 		}
 		obj.SetOwnerReferences(refs)
+	}
+}
+
+// resolvePriorities sets the priority of pods that lack one, as the admission plugin Priority does for every real pod. Without it, a pod
+// counts as priority 0, and the replacement of one of its siblings may preempt it.
+func (d *Dump) resolvePriorities(notes *caveatSet) {
+	defaultClass := d.defaultPriorityClass()
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
+		if pod.Spec.Priority != nil {
+			continue
+		}
+		name := pod.Spec.PriorityClassName
+		if name == "" && metav1.GetControllerOfNoCopy(pod) != nil {
+			if template := d.templateOf(pod); template != nil {
+				name = template.Spec.PriorityClassName
+			}
+		}
+		value := api.SystemPriority(name)
+		if class, exists := d.objectStore.find(api.PriorityClasses, "", cmp.Or(name, defaultClass)).(*schedulingv1.PriorityClass); exists {
+			value = class.Value
+			pod.Spec.PreemptionPolicy = cmp.Or(pod.Spec.PreemptionPolicy, class.PreemptionPolicy)
+		}
+		if value != 0 {
+			pod.Spec.Priority = &value
+			notes.assume("pods without spec.priority (%s) have the value of their priority class", api.KeyOf(pod).String())
+		}
 	}
 }
 

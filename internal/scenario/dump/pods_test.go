@@ -137,3 +137,19 @@ func TestWorkloadManifestsKeepTheNamespaceLabelsThatAffinitiesSelect(t *testing.
     {topologyKey: kubernetes.io/hostname, labelSelector: {}, namespaceSelector: {matchLabels: {team: a}}}]}}}}`)
 	assert.Contains(t, workloadManifestsOf(t, d), `"kind":"Namespace","metadata":{"labels":{"team":"a"},"name":"shop"}`)
 }
+
+func TestAHandwrittenPodGetsThePriorityOfItsClass(t *testing.T) {
+	const classes = `{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 1000}
+---
+{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: usual}, value: 10, globalDefault: true}`
+	for spec, want := range map[string]int32{
+		"priorityClassName: high,":                    1000,
+		"priorityClassName: system-cluster-critical,": 2_000_000_000,
+		"priorityClassName: high, priority: 5,":       5,
+		"":                                            10,
+	} {
+		d := mustRead(t, classes, nodeReportingAt("a", "14:00"), `{apiVersion: v1, kind: Pod, metadata: {name: web, namespace: kube-system},
+  spec: {`+spec+` nodeName: a, containers: [{name: c, image: nginx}]}}`)
+		assert.Equal(t, &want, d.List(api.Pods)[0].(*corev1.Pod).Spec.Priority, spec)
+	}
+}

@@ -143,19 +143,21 @@ func (r *ScenarioRun) countEligibleNodes(ds *appsv1.DaemonSet) int {
 // fail. example is one of the missing pods, or nil if none of them has been created.
 func (r *ScenarioRun) countMissingPods(w awaitedWorkload) (missing int, example *corev1.Pod) {
 	missing = w.desired
+	isBlocked := false
 	for _, pod := range w.pods {
-		isIntended := isUnschedulable(pod) || r.isMeantToFail(pod)
 		switch {
 		case w.isUp(pod) && describeCrash(pod) == "":
 			missing--
-		case isIntended && startsPodsInOrder(w.object):
-			return 0, nil // the later pods are waiting for this one, so they do not count as missing
-		case isIntended:
+		case isUnschedulable(pod) || r.isMeantToFail(pod):
 			missing--
+			isBlocked = startsPodsInOrder(w.object)
 		case pod.DeletionTimestamp != nil && example != nil: // A pod that is being deleted is the example only if there is no other.
 		case example == nil || example.DeletionTimestamp != nil || ContainerFailure(example) == "" && ContainerFailure(pod) != "":
 			example = pod
 		}
+	}
+	if isBlocked { // The pods that do not exist yet are waiting for one that will not come up, so they do not count.
+		missing -= max(w.desired-len(w.pods), 0)
 	}
 	return max(missing, 0), example
 }
@@ -255,13 +257,14 @@ func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
 // returns the error that keeps pods from being created.
 func (w awaitedWorkload) failureReason(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) string {
 	if pod == nil {
-		return creationError(w.object, warnings)
+		return creationError(w.object, w.pods, warnings)
 	}
 	return podFailureReason(pod, warnings)
 }
 
 // creationError returns the error with which the API server refuses a workload's pods or a CronJob's Jobs, or "" if none is known.
-func creationError(workload api.Object, warnings map[types.UID]*corev1.Event) string {
+// pods are the workload's existing pods.
+func creationError(workload api.Object, pods []*corev1.Pod, warnings map[types.UID]*corev1.Event) string {
 	if d, ok := workload.(*appsv1.Deployment); ok {
 		for _, c := range d.Status.Conditions {
 			if c.Type == appsv1.DeploymentReplicaFailure {
@@ -269,10 +272,18 @@ func creationError(workload api.Object, warnings map[types.UID]*corev1.Event) st
 			}
 		}
 	}
-	if event := warnings[workload.GetUID()]; event != nil && event.Reason == "FailedCreate" {
-		return event.Message
+	event := warnings[workload.GetUID()]
+	if event == nil || event.Reason != "FailedCreate" {
+		return ""
 	}
-	return ""
+	// An Event outlives its cause. That has gone if a pod was created later, or if the controller is now waiting for a pod.
+	showsSuccess := func(pod *corev1.Pod) bool {
+		return event.LastTimestamp.Before(&pod.CreationTimestamp) || startsPodsInOrder(workload) && !isPodReady(pod)
+	}
+	if slices.ContainsFunc(pods, showsSuccess) {
+		return ""
+	}
+	return event.Message
 }
 
 // podFailureReason returns the error that keeps a pod from starting, or "" if none is known.
@@ -287,7 +298,8 @@ func podFailureReason(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) str
 		return strings.TrimSuffix("pod "+pod.Name+" has ended: "+pod.Status.Message, ": ")
 	}
 	event := warnings[pod.UID]
-	if event != nil && (event.Reason == "FailedMount" || event.Reason == "FailedAttachVolume") && pod.Status.Phase == corev1.PodPending {
+	// A container starts only after the pod's volumes have been mounted.
+	if event != nil && (event.Reason == "FailedMount" || event.Reason == "FailedAttachVolume") && !hasStartedContainer(pod) {
 		return event.Reason + ": " + event.Message
 	}
 	return ""

@@ -88,8 +88,8 @@ func (r *ScenarioRun) currentObjects(refs []scenario.ObjectRef) []api.Object {
 }
 
 // waitForPods runs the simulation until pending returns an empty list. It gives up without an error if podsReadyTimeout
-// has passed and the awaited workloads have made no progress for progressTimeout. During the fast start of a large
-// cluster, it gives up sooner if all remaining pods have failed.
+// has passed and the awaited workloads have made no progress for progressTimeout, or for the delays of their probes
+// if those are longer. During the fast start of a large cluster, it gives up sooner if all remaining pods have failed.
 func (r *ScenarioRun) waitForPods(pending func() []string) error {
 	begin := r.Kernel.Now()
 	progressAt := begin
@@ -100,12 +100,26 @@ func (r *ScenarioRun) waitForPods(pending func() []string) error {
 			best = steps
 			progressAt = now
 		}
-		if r.isFastStartOn() && now.Sub(progressAt) >= failedPodsTimeout && r.onlyFailedPodsRemain(workloads) {
+		idle := now.Sub(progressAt)
+		if r.isFastStartOn() && r.canGiveUpOnFailedPods(workloads, progressAt.Sub(begin), idle) {
 			return true
 		}
-		return now.Sub(begin) >= podsReadyTimeout && now.Sub(progressAt) >= progressTimeout
+		return now.Sub(begin) >= podsReadyTimeout && idle >= progressTimeout && idle > r.longestAwaitedProbeDelay(workloads)
 	})
 	return err
+}
+
+// longestAwaitedProbeDelay returns the longest time for which probes may hold back a healthy pod that has to become ready.
+func (r *ScenarioRun) longestAwaitedProbeDelay(workloads []awaitedWorkload) time.Duration {
+	var longest time.Duration
+	for _, w := range workloads {
+		for _, pod := range w.pods {
+			if w.needsReadyPods && isStarting(pod) && !r.isMeantToFail(pod) && !r.isOnStoppedMachine(pod) {
+				longest = max(longest, probeDelays(pod))
+			}
+		}
+	}
+	return longest
 }
 
 // countPodStartupMilestones measures the progress of workloads. A pod counts once each for being created, scheduled, started and

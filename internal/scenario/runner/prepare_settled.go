@@ -7,6 +7,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/scenario"
 	"ksim/sim"
@@ -91,7 +92,7 @@ func (r *ScenarioRun) reportCompetitionInFastStart() {
 	}
 	warnings := r.latestWarnings()
 	for _, w := range r.awaitedWorkloads() {
-		lacksQuota := countUncreatedPods(w.object, w.pods) > 0 && strings.Contains(creationError(w.object, warnings), "exceeded quota")
+		lacksQuota := countUncreatedPods(w.object, w.pods) > 0 && strings.Contains(creationError(w.object, w.pods, warnings), "exceeded quota")
 		if (lacksQuota || slices.ContainsFunc(w.pods, lacksRoom)) && slices.Contains(r.competingWorkloads, api.TraceObjectName(w.object)) {
 			r.Kernel.ReportUnmodeled("", "room or quota ran out before 0:00, while a large cluster creates pods without rate limits",
 				"on a real cluster, other workloads may be the ones that lack pods")
@@ -138,19 +139,17 @@ func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 	if len(names) == 0 {
 		return nil
 	}
-	return []string{"containers of " + listFirstNames(names) + " exited before 0:00; a large cluster takes up to a minute longer to start, " +
-		"so create short-lived pods in a step"}
+	return []string{"containers of " + listFirstNames(names) + " exited before 0:00; a large cluster starts more slowly and updates " +
+		"its Services late, so create pods in a step if their timing matters"}
 }
 
 // manifestJobsWithEndedPods returns the names of the manifests' Jobs that have had a pod end. That pod may be gone, because a Job deletes
 // its pods at its deadline, and ttlSecondsAfterFinished deletes the Job itself.
 func (r *ScenarioRun) manifestJobsWithEndedPods() []string {
-	refs := slices.DeleteFunc(slices.Clone(r.appliedObjects), func(ref scenario.ObjectRef) bool { return ref.Resource != api.Jobs })
-	if dump := r.Scenario.Dump; dump != nil { // The status of these Jobs also counts the pods that ended in the real cluster.
-		for _, job := range dump.List(api.Jobs) {
-			refs = slices.DeleteFunc(refs, func(ref scenario.ObjectRef) bool { return ref == refOf(job) })
-		}
-	}
+	isInDump := r.jobsOfDump() // The status of these Jobs also counts the pods that ended in the real cluster.
+	refs := slices.DeleteFunc(slices.Clone(r.appliedObjects), func(ref scenario.ObjectRef) bool {
+		return ref.Resource != api.Jobs || isInDump[ref]
+	})
 	existsWithoutEndedPods := map[scenario.ObjectRef]bool{}
 	for _, obj := range r.currentObjects(refs) {
 		status := obj.(*batchv1.Job).Status
@@ -163,6 +162,17 @@ func (r *ScenarioRun) manifestJobsWithEndedPods() []string {
 		}
 	}
 	return names
+}
+
+// jobsOfDump returns the set of the dump's Jobs, which is empty if the scenario has no dump.
+func (r *ScenarioRun) jobsOfDump() map[scenario.ObjectRef]bool {
+	jobs := map[scenario.ObjectRef]bool{}
+	if r.Scenario.Dump != nil {
+		for _, job := range r.Scenario.Dump.List(api.Jobs) {
+			jobs[refOf(job)] = true
+		}
+	}
+	return jobs
 }
 
 // describePodsNotYetReady returns a warning if pods of the manifests are running at time zero but not ready, which Prepare does not wait for.
@@ -181,6 +191,12 @@ func (r *ScenarioRun) describePodsNotYetReady() []string {
 func (r *ScenarioRun) manifestWorkloadsWithPod(matches func(*corev1.Pod) bool) []string {
 	var names []string
 	owned := r.podsByOwner()
+	isInDump := r.jobsOfDump()
+	for _, job := range r.actualClusterState.Objects(api.Jobs) {
+		if cronJob := metav1.GetControllerOfNoCopy(job); cronJob != nil && !isInDump[refOf(job)] {
+			owned[cronJob.UID] = append(owned[cronJob.UID], owned[job.GetUID()]...)
+		}
+	}
 	for _, obj := range r.currentObjects(r.appliedObjects) {
 		name := api.TraceObjectName(obj)
 		hasOwnWarning := slices.ContainsFunc(r.missingPods, func(m MissingPods) bool { return m.Workload == name })
@@ -223,16 +239,30 @@ func (r *ScenarioRun) countWorkloadChanges() uint64 {
 	return count
 }
 
-// failedPodsTimeout is how long the fast start of a large cluster waits without progress if all remaining pods have failed. It is shorter
-// than progressTimeout because such a cluster is expensive to simulate. A heuristic: it covers the first three attempts of a kubelet's
-// backoff.
+// failedPodsTimeout is the shortest time that the fast start of a large cluster waits without progress if all remaining pods have failed.
+// It is shorter than progressTimeout because such a cluster is expensive to simulate. A heuristic: it covers the first three attempts of a
+// kubelet's backoff.
 const failedPodsTimeout = 45 * time.Second
 
-// onlyFailedPodsRemain reports whether every pod that the workloads are still waiting for has a known error. Pods that are
-// meant to fail are ignored.
-func (r *ScenarioRun) onlyFailedPodsRemain(workloads []awaitedWorkload) bool {
+// canGiveUpOnFailedPods reports whether more waiting is pointless, because every pod that the workloads lack is meant to fail or has a
+// known error that has outlasted a retry. The workloads made progress for the time busy, and have since made none for the time idle.
+func (r *ScenarioRun) canGiveUpOnFailedPods(workloads []awaitedWorkload, busy, idle time.Duration) bool {
+	if len(workloads) == 0 || idle < failedPodsTimeout {
+		return false
+	}
 	warnings := r.latestWarnings()
+	var hasUnexpectedFailure, hasStartingPod bool
 	for _, w := range workloads {
+		for _, pod := range w.pods {
+			isLeaving := hasEnded(pod) || pod.DeletionTimestamp != nil || r.isOnStoppedMachine(pod)
+			if isLeaving || isUnschedulable(pod) || r.isMeantToFail(pod) || w.failureReason(pod, warnings) != "" {
+				continue
+			}
+			if !w.isUp(pod) {
+				return false
+			}
+			hasStartingPod = hasStartingPod || !isPodReady(pod)
+		}
 		missing, example := r.countMissingPods(w)
 		if missing == 0 {
 			continue
@@ -240,11 +270,9 @@ func (r *ScenarioRun) onlyFailedPodsRemain(workloads []awaitedWorkload) bool {
 		if w.failureReason(example, warnings) == "" {
 			return false
 		}
-		for _, pod := range w.pods {
-			if !w.isUp(pod) && !isUnschedulable(pod) && !r.isMeantToFail(pod) && w.failureReason(pod, warnings) == "" {
-				return false
-			}
-		}
+		hasUnexpectedFailure = true
 	}
-	return len(workloads) > 0
+	// The failed pods may depend on another one, such as a webhook's. After that has become ready, the next retry can take as long as all
+	// earlier ones together, because backoff delays double.
+	return !hasUnexpectedFailure || !hasStartingPod && idle >= busy+progressCheckInterval
 }

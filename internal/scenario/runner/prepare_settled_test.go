@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -104,8 +106,7 @@ func TestManifestsReachTheSameStateWithASettledStart(t *testing.T) {
 		workloadManifest("StatefulSet", "db", "replicas: 3,", "nodeSelector: {kubernetes.io/hostname: worker-2},", ""),
 		workloadManifest("Deployment", "unschedulable", "", "nodeSelector: {a: b},", ""))
 	r, podWrites := compareStarts(t, s)
-	assert.Less(t, podWrites, uint64(3.5*600), "a pod is created, bound and reported once")
-	assert.Less(t, time.Duration(r.Start), 5*time.Minute, "failed pods are not awaited for long")
+	assert.Less(t, podWrites, uint64(3.6*600), "a pod is created, bound and reported once; only failing pods are reported again")
 	require.Len(t, r.missingPods, 1)
 	assert.Equal(t, "daemonset/default/volume", r.missingPods[0].Workload)
 }
@@ -138,4 +139,62 @@ func TestADumpReachesTheSameStateWithASettledStart(t *testing.T) {
 	assert.True(t, slices.ContainsFunc(r.actualClusterState.Objects(api.Events), func(obj api.Object) bool {
 		return obj.(*corev1.Event).Reason == "Scheduled"
 	}), "Events are written again after 0:00")
+}
+
+const (
+	hundredNodes = "duration: 1s\ncluster: {topology: single, workers: 99}"
+	// webhookOfWeb makes the pods of the Service web guard the creation of those with the label app=guarded.
+	webhookOfWeb = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: web}, ` +
+		`webhooks: [{name: a.example.com, admissionReviewVersions: [v1], sideEffects: None, objectSelector: {matchLabels: {app: guarded}}, ` +
+		`clientConfig: {service: {name: web, namespace: default, port: 80}}, ` +
+		`rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]}]}`
+)
+
+func TestASettledStartDoesNotAwaitFailedPodsForLong(t *testing.T) {
+	r, result, err := Execute(scenarioWithManifests(t, hundredNodes, workloadManifest("Deployment", "volume", "", missingVolume, ""),
+		workloadManifest("Deployment", "refused", "", "serviceAccountName: absent,", "")), Options{OmitEvents: true})
+	require.NoError(t, err)
+	assert.Len(t, result.MissingPods, 2)
+	assert.Less(t, time.Duration(r.Start), 3*time.Minute)
+}
+
+func TestASettledStartAwaitsPodsWhoseErrorPasses(t *testing.T) {
+	// Other objects come in between, so that the kubelet tries to mount the ConfigMap before it exists.
+	lateConfigMap := []string{workloadManifest("Deployment", "web", "", strings.Replace(missingVolume, "[ls]", `[sleep, "120"]`, 1), "")}
+	for i := range 20 {
+		lateConfigMap = append(lateConfigMap, fmt.Sprintf("{apiVersion: v1, kind: ConfigMap, metadata: {name: other-%d}}", i))
+	}
+	lateConfigMap = append(lateConfigMap, "{apiVersion: v1, kind: ConfigMap, metadata: {name: absent}}")
+	for name, manifests := range map[string][]string{
+		"the first mount fails": lateConfigMap,
+		"a webhook is slow to become ready": {workloadManifest("Deployment", "web", "", "", "ready=90s"), webService, webhookOfWeb,
+			workloadManifest("Deployment", "guarded", "replicas: 3,", "", "")},
+		"a webhook refuses the first pod of a slow StatefulSet": {workloadManifest("Deployment", "web", "", "", "starts=3s"), webService,
+			webhookOfWeb, workloadManifest("StatefulSet", "guarded", "replicas: 3,", "", "ready=90s")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, result, err := Execute(scenarioWithManifests(t, hundredNodes, manifests...), Options{OmitEvents: true})
+			require.NoError(t, err)
+			assert.True(t, slices.ContainsFunc(r.actualClusterState.Objects(api.Events), func(obj api.Object) bool {
+				return slices.Contains([]string{"FailedMount", "FailedCreate"}, obj.(*corev1.Event).Reason)
+			}), "there was an error")
+			assert.Empty(t, result.MissingPods)
+		})
+	}
+}
+
+func TestStartingPodsFindEachOtherInASettledStart(t *testing.T) {
+	const (
+		service = `{apiVersion: v1, kind: Service, metadata: {name: peers}, ` +
+			`spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {job-name: train}}}`
+		job = `{apiVersion: batch/v1, kind: Job, metadata: {name: train}, spec: {backoffLimit: 0, completionMode: Indexed, completions: 2, ` +
+			`parallelism: 2, template: {spec: {restartPolicy: Never, subdomain: peers, ` +
+			`containers: [{name: c, image: busybox, command: [sleep, "600"]}], ` +
+			`initContainers: [{name: i, image: busybox, command: [sh, -c, "sleep 4; nslookup train-0.peers.default.svc.cluster.local"]}]}}}}`
+	)
+	r, _, err := Execute(scenarioWithManifests(t, hundredNodes, service, job), Options{OmitEvents: true})
+	require.NoError(t, err)
+	status := r.actualClusterState.Objects(api.Jobs)[0].(*batchv1.Job).Status
+	assert.Zero(t, status.Failed)
+	assert.EqualValues(t, 2, status.Active)
 }

@@ -249,7 +249,7 @@ func (r *ScenarioRun) describeStuckRollouts() []string {
 
 // whyRolloutIsStuck says what keeps a workload from replacing its old pods, or returns "" if that is unknown.
 func (r *ScenarioRun) whyRolloutIsStuck(workload api.Object) string {
-	if why := cmp.Or(whyRolloutIsHeld(workload), creationError(workload, nil)); why != "" {
+	if why := cmp.Or(whyRolloutIsHeld(workload), creationError(workload, nil, nil)); why != "" {
 		return why
 	}
 	var selector *metav1.LabelSelector

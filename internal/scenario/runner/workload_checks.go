@@ -219,7 +219,7 @@ func (c *workloadChecker) whyPodsAreMissing(workload api.Object) string {
 	if newest != nil {
 		return c.whyPodIsUnready(newest)
 	}
-	return cmp.Or(creationError(workload, c.warnings), terminating, whyRolloutIsHeld(workload),
+	return cmp.Or(creationError(workload, c.pods[workload.GetUID()], c.warnings), terminating, whyRolloutIsHeld(workload),
 		"its controller has not finished; try a longer run")
 }
 
@@ -344,7 +344,7 @@ func (c *workloadChecker) checkJob(job *batchv1.Job) workloadFinding {
 func (c *workloadChecker) checkActiveJobPods(job *batchv1.Job, pods []*corev1.Pod) workloadFinding {
 	const unfinished = "it has not finished"
 	if len(pods) == 0 {
-		return workloadFinding{problem: creationError(job, c.warnings), remark: unfinished + ", and has no active pod"}
+		return workloadFinding{problem: creationError(job, c.pods[job.UID], c.warnings), remark: unfinished + ", and has no active pod"}
 	}
 	// Once a pod has started, the others may be waiting for its resources.
 	hasStarted := job.Status.Succeeded > 0 || slices.ContainsFunc(pods, hasStartedContainer)
@@ -417,7 +417,7 @@ func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding
 	case ptr.Deref(cronJob.Spec.Suspend, false):
 		return workloadFinding{remark: "it is suspended"}
 	case cronJob.Status.LastScheduleTime == nil:
-		return workloadFinding{problem: creationError(cronJob, c.warnings), remark: "not tested: it has started no Job yet"}
+		return workloadFinding{problem: creationError(cronJob, nil, c.warnings), remark: "not tested: it has started no Job yet"}
 	case !hasSucceeded && unfinishedJob != "":
 		return workloadFinding{remark: "no Job has succeeded yet; " + unfinishedJob}
 	}

@@ -292,7 +292,7 @@ func (q *request) admitPriority(pod *corev1.Pod) error {
 	value, policy := int32(0), corev1.PreemptLowerPriority
 	name := pod.Spec.PriorityClassName
 	if q.server.release.RestrictsSystemPriority && q.Namespace != metav1.NamespaceSystem &&
-		(name == systemNodeCritical || name == systemClusterCritical) {
+		(name == api.SystemNodeCritical || name == api.SystemClusterCritical) {
 		return q.forbiddenError("pods with %v priorityClass is not permitted in %v namespace", name, q.Namespace)
 	}
 	class, err := q.priorityClass(pod.Spec.PriorityClassName)

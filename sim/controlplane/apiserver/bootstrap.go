@@ -54,21 +54,15 @@ func (s *Server) kubernetesServiceIP() (string, error) {
 	return nthIPInPrefix(prefix, 1), nil
 }
 
-// Names of the system PriorityClasses (pkg/apis/scheduling/types.go).
-const (
-	systemNodeCritical    = "system-node-critical"
-	systemClusterCritical = "system-cluster-critical"
-)
-
 func systemPriorityClasses() []*schedulingv1.PriorityClass {
-	class := func(name string, value int32, why string) *schedulingv1.PriorityClass {
-		return &schedulingv1.PriorityClass{Name: name, Value: value, Description: why,
+	class := func(name, why string) *schedulingv1.PriorityClass {
+		return &schedulingv1.PriorityClass{Name: name, Value: api.SystemPriority(name), Description: why,
 			PreemptionPolicy: ptr.To(corev1.PreemptLowerPriority)}
 	}
 	return []*schedulingv1.PriorityClass{
-		class(systemNodeCritical, 2000001000,
+		class(api.SystemNodeCritical,
 			"Used for system critical pods that must not be moved from their current node."),
-		class(systemClusterCritical, 2000000000,
+		class(api.SystemClusterCritical,
 			"Used for system critical pods that must run in the cluster, but can be moved to another node if necessary."),
 	}
 }

@@ -108,6 +108,10 @@ func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 			continue
 		}
 		key := api.KeyOf(service)
+		settlingDelay := controlplane.SettlingOf(sp.kernel).BatchPeriod()
+		if service.Spec.PublishNotReadyAddresses { // Starting pods find each other through such a Service.
+			settlingDelay = 0
+		}
 		for _, q := range sp.queues {
 			if state := q.syncStateByService[key]; state != nil {
 				if _, noted := state.changedPods[name]; !noted {
@@ -115,7 +119,7 @@ func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 				}
 			}
 			if changed || was != is {
-				q.AddAfter(key, max(q.batchPeriod, controlplane.SettlingOf(sp.kernel).BatchPeriod()))
+				q.AddAfter(key, max(q.batchPeriod, settlingDelay))
 			}
 		}
 	}

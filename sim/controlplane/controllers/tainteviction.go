@@ -220,9 +220,13 @@ func (tc *taintEvictionController) scheduleEviction(e evictionInfo, createdAt si
 		return
 	}
 	tc.kernel.SetCause(e.taintEvent)
-	tc.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "EvictionScheduled", Related: nodeTraceName(e.node),
+	scheduled := sim.Event{Level: sim.LevelDetail, Reason: "EvictionScheduled", Related: nodeTraceName(e.node),
 		Object: api.TraceNameForResource(api.Pods, key.Namespace, key.Name), Wait: wait, Setting: TolerationSetting,
-		Name: e.taintKey})
+		Name: e.taintKey}
+	if e.pod.DeletionTimestamp != nil {
+		scheduled.How = "Terminating"
+	}
+	tc.scope.Emit(scheduled)
 	work.timer = tc.scope.After(wait, TolerationSetting, fire)
 	tc.reportTimer(TolerationSetting, api.Pods, key, tc.kernel.Now(), wait)
 }

@@ -134,6 +134,9 @@ func (p *statusPoster) shouldDelayPost(s *podStatus) bool {
 	if s.postedVersion > 0 || !controlplane.SettlingOf(kernel).On || kernel.Now().Sub(s.firstSetAt) >= maxStatusHoldTime {
 		return false
 	}
+	if s.pod.Spec.Subdomain != "" { // The pod has a DNS name, by which its peers may have to find it before it can become ready.
+		return false
+	}
 	isReady := slices.ContainsFunc(s.status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
