@@ -443,3 +443,15 @@ func TestWhyExplainsFailingComponent(t *testing.T) {
 	assert.Contains(t, shown[7], "container etcd exited")
 	assert.Contains(t, shown[7], "listener failed: open /etc/kubernetes/pki/etcd/server.crt")
 }
+
+func TestTheCopiedLinkNamesAllFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, name := range []string{"a", "b"} {
+		require.NoError(t, os.WriteFile(name+".yaml", []byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: "+name+"}}"), 0o644))
+	}
+	options := cli.SessionOptions{MoreFiles: []string{"b.yaml"}}
+	f, err := options.OpenScenarioAtTime("a.yaml")
+	require.NoError(t, err)
+	defer f.Close()
+	assert.Contains(t, screensAfterKeys(t, f, 80, 24, "m")[0], "ksim play 'a.yaml@0:00?seed=1' b.yaml")
+}

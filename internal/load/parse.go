@@ -82,6 +82,11 @@ func ParseScenario(files []scenario.Source, o ParseOptions) (*scenario.Scenario,
 	if s.SavedByVersion != "" && s.SavedByVersion != version.WithProgramName() {
 		s.Warnings = append(s.Warnings, s.ProblemAtYAMLPath("savedBy", "%s", VersionMismatchWarning(s.SavedByVersion)))
 	}
+	if s.DumpFingerprint != "" && s.Copy != nil && s.DumpFingerprint != s.Copy.Fingerprint() {
+		s.Warnings = append(s.Warnings, s.ProblemAtYAMLPath("dumpFingerprint",
+			"the cluster's files (%s) have changed since this session was saved, so its commands may have other effects",
+			strings.Join(s.Copy.Files, ", ")))
+	}
 	return s, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -95,6 +96,15 @@ func NewClusterCopy(files []Source, o CopyOptions) (*ClusterCopy, error) {
 	return c, c.Dump.CheckClusterSpec()
 }
 
+// Fingerprint returns a short text that changes when the content or the order of the files does.
+func (c *ClusterCopy) Fingerprint() string {
+	hash := xxhash.New()
+	for _, in := range c.inputs {
+		fmt.Fprintln(hash, in.Hash)
+	}
+	return fmt.Sprintf("xxh-%016x", hash.Sum64())
+}
+
 // readInputs parses each file with read, and combines the problems from all files into one error.
 func readInputs(files []Source, read func(name string, data []byte) (*manifest.Input, error)) ([]*manifest.Input, error) {
 	var inputs []*manifest.Input
@@ -109,6 +119,8 @@ func readInputs(files []Source, read func(name string, data []byte) (*manifest.I
 			return nil, err
 		case in.State == nil && len(in.Manifests) == 0:
 			all.AddInFile(f.Name, 1, 1, "there are no Kubernetes objects; if a command such as helm template was to print them, it has failed")
+		default:
+			in.Hash = xxhash.Sum64(f.Data)
 		}
 		inputs = append(inputs, in)
 	}

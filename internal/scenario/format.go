@@ -10,6 +10,7 @@ import (
 	"ksim/internal/scenario/source"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/gateway"
+	"ksim/sim/userland/program"
 )
 
 // Scenario is a parsed and validated scenario file, with all parameters substituted.
@@ -47,6 +48,7 @@ type Scenario struct {
 	Solutions             []Solution       `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
 	WrongSolutions        []Solution       `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
 	Causes                []RootCause      `yaml:"causes" doc:"for ksim drill: what was wrong, for the debrief"`
+	DumpFingerprint       string           `yaml:"dumpFingerprint" doc:"in a saved session: a hash of the files from which the cluster was copied"`
 
 	// Spec is the cluster with all defaults applied. LoadedManifests holds the text of each entry of Manifests, with file
 	// paths replaced by their contents.
@@ -287,9 +289,9 @@ type Step struct {
 	Output         string         `yaml:"output" doc:"a regular expression that must match in stdout+stderr; ^ $: line ends"`
 	Background     bool           `yaml:"background" doc:"true: do not wait for it"`
 	InterruptAfter *time.Duration `yaml:"interrupt" doc:"Ctrl-C after that time, if it has not ended"`
+	Input          string         `yaml:"input" doc:"in a saved session: what the command read from the keyboard before Ctrl-C"`
 
-	Input string // the input that the command read from the keyboard in an interactive session
-	Line  int    // line number in the scenario file; 0 for a step that was typed interactively
+	Line int // line number in the scenario file; 0 for a step that was typed interactively
 }
 
 // Note is an author's comment that reports show at a given time. It has no effect on the cluster.
@@ -443,9 +445,13 @@ type StageStep struct {
 	Deciding string `yaml:"deciding" doc:"a regular expression for the lines of the command's output to mark"`
 }
 
-// Script returns the step's command as a self-contained script, with any recorded input attached as a here-document.
+// IsInterruptedWhileReading reports whether the step's keyboard input ends with Ctrl-C.
+func (s *Step) IsInterruptedWhileReading() bool { return strings.HasSuffix(s.Input, program.CtrlC) }
+
+// Script returns the step's command as a self-contained script, with any recorded input attached as a here-document. Input that
+// ends with Ctrl-C is left out, because a here-document would end instead, and let the script go on.
 func (s *Step) Script() string {
-	if s.Input == "" {
+	if s.Input == "" || s.IsInterruptedWhileReading() {
 		return s.Run
 	}
 	input, end := strings.TrimSuffix(s.Input, "\n")+"\n", "typed"

@@ -12,6 +12,7 @@ import (
 	"ksim/sim/cluster/spec"
 	"ksim/sim/gateway"
 	"ksim/sim/shell"
+	"ksim/sim/userland/program"
 )
 
 // Action is one user input: a command, Ctrl-C, a toggle of the scenario's remaining steps, or a message from a real
@@ -25,7 +26,7 @@ type Action struct {
 
 // Control characters that encode actions other than shell commands.
 const (
-	ctrlC          = "\x03"
+	ctrlC          = program.CtrlC
 	toggleStepsKey = "\x06" // resumes or suspends the scenario's steps
 )
 
@@ -316,5 +317,6 @@ func (r *InteractiveRun) PromptClosed() bool {
 	if r.Drill != nil {
 		return r.Drill.Ended || r.Drill.Attempt.IsOver()
 	}
-	return r.Shell().Closed() || r.run.Ended()
+	hasTypedCommand := len(r.commands) > 0 // An exit in a step of the scenario, as at the end of a saved session, does not count.
+	return hasTypedCommand && r.Shell().Closed() || r.run.Ended()
 }

@@ -299,6 +299,9 @@ func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
 	if typed.IsEmpty() {
 		f.EarlierPath = f.attemptWithCommands()
 	}
+	if f.EarlierPath != "" && f.holdsUnfinishedCommands() { // They have been undone, and must not be resumed or graded.
+		f.remove()
+	}
 	if f.EarlierPath != "" && typed.Unfinished == nil {
 		return fmt.Sprintf("This session has no commands, so it is not saved. Your earlier one is still in %s.",
 			printable.ShellQuote(f.EarlierPath))
@@ -330,16 +333,30 @@ func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
 	return fmt.Sprintf("%sYour commands are saved in %s.", message, printable.ShellQuote(f.Path))
 }
 
-// attemptWithCommands returns the file of the learner's latest session that is not empty, or "".
+// holdsUnfinishedCommands reports whether the file exists, has commands, and may still be overwritten.
+func (f *DrillFile) holdsUnfinishedCommands() bool {
+	return f.Path != "" && f.saved.Unfinished != nil && !f.saved.IsEmpty()
+}
+
+// remove deletes the file, unless another process has changed it since the last write.
+func (f *DrillFile) remove() {
+	f.Close()
+	if f.checkUnchanged() == nil && os.Remove(f.Path) == nil {
+		f.Path, f.saved, f.text = "", nil, nil
+	}
+}
+
+// attemptWithCommands returns the file of the learner's latest session that is not empty, or "". This attempt counts only if it was
+// finished.
 func (f *DrillFile) attemptWithCommands() string {
-	if f.Path != "" && !f.saved.IsEmpty() {
+	if f.Path != "" && f.saved.Unfinished == nil && !f.saved.IsEmpty() {
 		return f.Path
 	}
 	if f.KeepEmpty {
 		return ""
 	}
 	for _, a := range f.attempts(".") {
-		if f.isByLearner(a.session) && !a.session.IsEmpty() {
+		if a.path != f.Path && f.isByLearner(a.session) && !a.session.IsEmpty() {
 			return a.path
 		}
 	}

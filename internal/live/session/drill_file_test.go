@@ -192,15 +192,27 @@ func TestAResumedDrillRunsExactlyLikeOneThatWasNeverCutOff(t *testing.T) {
 	assert.True(t, changed.ResumeDrill(found.Session))
 }
 
-func TestUndoingEverythingDoesNotEmptyTheJournal(t *testing.T) {
-	enterEmptyFolder(t)
-	s := openJournaledDrill(t, journaledDrill)
-	s.RunBlockingCommand(runner.RecordedCommand{Run: "hostname"}, nil)
-	s.UpdateJournal()
-	before, err := os.ReadFile("small-session.yaml")
-	require.NoError(t, err)
-	s.Undo()
-	s.RunBlockingCommand(runner.RecordedCommand{Run: "hint"}, nil)
-	s.UpdateJournal()
-	assertFileHas(t, "small-session.yaml", string(before))
+func TestAnUndoneCommandIsNotResumedEvenIfItWasTheOnlyOne(t *testing.T) {
+	const finishedAttempt = "ksim: 1\ndrill: small\nseed: 7\ntyped: [hostname, done]\n"
+	for _, hasEarlierAttempt := range []bool{false, true} {
+		enterEmptyFolder(t)
+		if hasEarlierAttempt {
+			writeFile(t, "small-session.yaml", finishedAttempt)
+		}
+		s := openJournaledDrill(t, journaledDrill)
+		s.RunBlockingCommand(runner.RecordedCommand{Run: "kubectl delete node cp-1"}, nil)
+		s.UpdateJournal()
+		require.NotEmpty(t, s.Drill.SavedPath)
+		s.Undo()
+		s.UpdateJournal()
+		s.DrillFile().Close()
+
+		found, err := openJournaledDrill(t, journaledDrill).DrillFile().Resume()
+		require.NoError(t, err)
+		assert.True(t, found.Session == nil || found.Session.IsEmpty())
+		if hasEarlierAttempt {
+			assertFileHas(t, "small-session.yaml", finishedAttempt)
+			assert.NoFileExists(t, "small-session-2.yaml")
+		}
+	}
 }

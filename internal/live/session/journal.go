@@ -31,6 +31,7 @@ const (
 // journal tracks what has changed since a session was last written.
 type journal struct {
 	write            func()
+	hasHadActions    bool          // the session has had input, so an empty one means that all of it was undone
 	input            inputState    // the user's input at the last write
 	lastWriteAt      time.Duration // the virtual time of the last write
 	clientWriteCount int           // the value of clientWriteCount when the journal was last written
@@ -65,7 +66,8 @@ func (s *Session) clientWriteCount() int {
 
 // KeepJournal makes UpdateJournal call write whenever the session has changed from now on.
 func (s *Session) KeepJournal(write func()) {
-	s.journal = &journal{write: write, input: s.inputState(), lastWriteAt: s.Now(), clientWriteCount: s.clientWriteCount()}
+	s.journal = &journal{write: write, hasHadActions: len(s.Actions) > 0,
+		input: s.inputState(), lastWriteAt: s.Now(), clientWriteCount: s.clientWriteCount()}
 }
 
 // UpdateJournal writes the journal if there is one and the session has changed. New input is written at once. The
@@ -73,7 +75,11 @@ func (s *Session) KeepJournal(write func()) {
 // cheap enough to be called after every event.
 func (s *Session) UpdateJournal() {
 	j := s.journal
-	if j == nil || len(s.Actions) == 0 && !s.Drill.isOver() {
+	if j == nil {
+		return
+	}
+	j.hasHadActions = j.hasHadActions || len(s.Actions) > 0
+	if !j.hasHadActions && !s.Drill.isOver() {
 		return
 	}
 	input := s.inputState()

@@ -3,7 +3,6 @@ package session
 import (
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -126,30 +125,6 @@ func (s *Session) ReplayCommand(file string) string {
 	return "ksim drill " + s.scenarioArgument() + " --session " + printable.ShellQuote(file)
 }
 
-// commandOnScenarioFile returns the shell command that runs a subcommand of ksim on a scenario saved in file.
-func (s *Session) commandOnScenarioFile(subcommand, file string) string {
-	command := "ksim " + subcommand + " " + printable.ShellQuote(file)
-	if _, outside := s.clusterDumpReferences(file); len(outside) > 0 {
-		return fmt.Sprintf("cp %s %s && %s", strings.Join(outside, " "), printable.ShellQuote(filepath.Dir(file)), command)
-	}
-	return command
-}
-
-// clusterDumpReferences returns the names by which a scenario saved in file refers to the cluster's dump or snapshot. A scenario
-// cannot refer to files outside its directory, so the user has to copy those; outside lists them, quoted for a shell.
-func (s *Session) clusterDumpReferences(file string) (names, outside []string) {
-	folder, _ := filepath.Abs(filepath.Dir(file)) // If Abs fails, all files are treated as being outside the scenario's directory.
-	for _, path := range s.Scenario.DumpAndSnapshotPaths() {
-		whole, _ := filepath.Abs(path)
-		name, err := filepath.Rel(folder, whole)
-		if err != nil || !filepath.IsLocal(name) {
-			name, outside = filepath.Base(path), append(outside, printable.ShellQuote(path))
-		}
-		names = append(names, filepath.ToSlash(name))
-	}
-	return names, outside
-}
-
 // scenarioArgument returns the scenario's name and settings as a shell-quoted argument, without a time.
 func (s *Session) scenarioArgument() string {
 	return printable.ShellQuote(AppendSettingsToLink(s.options.ScenarioName, s.options.ParamOverrides))
@@ -172,7 +147,7 @@ func (s *Session) SaveAfterFailure() string {
 		return s.saveDrillSession(typed)
 	}
 	file := NewDrillFile(s.Scenario.Name, "", s.options.Seed) // This is not a drill, but it uses the same file naming scheme.
-	copiedFrom, _ := s.clusterDumpReferences(file.stem())
+	copiedFrom := s.dumpNames(file.stem())
 	file.isPrivate = s.mayHoldSecrets()
 	file.create(s.Save(copiedFrom...), true)
 	return file.Path

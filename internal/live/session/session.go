@@ -43,6 +43,7 @@ import (
 type Options struct {
 	Seed            uint64
 	ScenarioName    string   // the scenario name or path as the user gave it, without time or settings
+	MoreFiles       []string // further files with Kubernetes objects, which the user gave after ScenarioName
 	ParamOverrides  []string // parameters set by the user, as name=value
 	DrillSubcommand string   // the subcommand that opened the scenario as a drill, play or drill; "" if it is not a drill
 	Student         string   // the student taking the drill; "" if the drill is not handed in
@@ -68,19 +69,21 @@ type Session struct {
 	Scenario *scenario.Scenario // the scenario with its seed-dependent parameters resolved
 	// RepairAdvice is the command that repairs the current problem. It is nil if the cluster is healthy, no candidate repair helps, or the
 	// candidates are still being simulated.
-	RepairAdvice     *RepairAdvice
-	CurrentBranch    *Branch // the active branch
-	ClockRunning     bool    // the clock is running, so RepairAdvice may be a few seconds old
-	options          Options
-	baselineDiff     *story.BaselineDiff // comparison with the unmodified scenario, cached by DifferencesFromBaseline
-	savedAs          string              // the file that the session was last saved to; "" if there is none
-	otherBranches    []*Branch           // the inactive branches, in the order in which the user left them
-	redoStack        []*Branch           // the redo stack: Redo returns to the end of the last branch in it
-	standbyRun       *InteractiveRun     // a run paused near the time of the next likely action; nil if there is none
-	forecastRun      *InteractiveRun     // a run ahead of the current time that shows what happens if the user does nothing
-	forecastState    forecastState
-	shownNotices     map[string]bool // the notices that TakeNotices has returned, keyed by Notice.What
-	adviceComputedAt time.Duration   // when RepairAdvice was computed; -1 if it has not been computed since the user's last action
+	RepairAdvice           *RepairAdvice
+	CurrentBranch          *Branch // the active branch
+	ClockRunning           bool    // the clock is running, so RepairAdvice may be a few seconds old
+	options                Options
+	baselineDiff           *story.BaselineDiff        // comparison with the unmodified scenario, cached by DifferencesFromBaseline
+	savedAs                string                     // the file that the session was last saved to; "" if there is none
+	overwrittenPath        string                     // the file that SaveOverwriting has written last; "" if there is none
+	dumpReferencesByFolder map[string][]dumpReference // cached by dumpReferences
+	otherBranches          []*Branch                  // the inactive branches, in the order in which the user left them
+	redoStack              []*Branch                  // the redo stack: Redo returns to the end of the last branch in it
+	standbyRun             *InteractiveRun            // a run paused near the time of the next likely action; nil if there is none
+	forecastRun            *InteractiveRun            // a run ahead of the current time that shows what happens if the user does nothing
+	forecastState          forecastState
+	shownNotices           map[string]bool // the notices that TakeNotices has returned, keyed by Notice.What
+	adviceComputedAt       time.Duration   // when RepairAdvice was computed; -1 if it has not been computed since the user's last action
 
 	journal                *journal   // nil unless KeepJournal was called
 	drillFile              *DrillFile // cached by DrillFile
@@ -295,6 +298,9 @@ func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *s
 // commands typed up to that time, but not the requests of real clients.
 func (s *Session) ShareLink(at time.Duration) string { return s.linkWithActions(s.Actions, at) }
 
+// MoreFiles returns the files that have to follow a ShareLink on the command line.
+func (s *Session) MoreFiles() []string { return s.options.MoreFiles }
+
 func (s *Session) linkWithActions(actions []Action, at time.Duration) string {
 	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.ParamOverrides...)
 	word := s.options.ScenarioName
@@ -427,7 +433,16 @@ func (s *Session) DescribePartialSave() string {
 }
 
 // SaveOverwriting saves the session to path, overwriting any existing file.
-func (s *Session) SaveOverwriting(path string) error { return s.saveUsing(path, s.replaceFile) }
+func (s *Session) SaveOverwriting(path string) error {
+	if err := s.saveUsing(path, s.replaceFile); err != nil {
+		return err
+	}
+	s.overwrittenPath = path
+	return nil
+}
+
+// HasOverwritten reports whether path is the file that SaveOverwriting has written last.
+func (s *Session) HasOverwritten(path string) bool { return path == s.overwrittenPath }
 
 // mayHoldSecrets reports whether the saved session includes requests of real clients, with any Secrets and tokens that they sent.
 func (s *Session) mayHoldSecrets() bool {
@@ -455,7 +470,7 @@ func (s *Session) writeNewFile(path string, text []byte) error {
 func (s *Session) saveUsing(path string, write func(path string, text []byte) error) (err error) {
 	text := []byte(nil)
 	recording := gateway.FormatRecording(s.ReceivedClientMessages())
-	copiedFrom, _ := s.clusterDumpReferences(path)
+	copiedFrom := s.dumpNames(path)
 	if len(recording) < source.MaxFileBytes/2 {
 		text = s.Save(copiedFrom...)
 	} else {

@@ -86,6 +86,9 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 		if s.InterruptAfter != nil {
 			w.reportUnsupported(i, "interrupt: has no equivalent in a script; use the timeout command")
 		}
+		if s.Input != "" {
+			w.reportUnsupported(i, "input: needs a terminal; use a here-document")
+		}
 	}
 	for _, p := range r.result.Traffic {
 		if !worksOnRealCluster(&p) {

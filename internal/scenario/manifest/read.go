@@ -25,6 +25,8 @@ import (
 // Input is what a file, folder or archive contains.
 type Input struct {
 	Name string
+	// Hash is a hash of the text that was read.
+	Hash uint64
 	// State is the text of the objects that describe a running cluster, or nil if there are none. Line numbers are preserved.
 	State     []byte
 	Manifests []*Object

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goccy/go-yaml"
+	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/condition"
@@ -349,20 +350,21 @@ func (c *InteractiveCommand) ReplayInput(line RecordedCommand) {
 	step := c.scenarioStep()
 	step.Input, step.InterruptAfter = line.Input, line.InterruptAfter
 	session := c.run.ShellSession(spec.AdminMachineName)
-	live := shell.LiveIO{}
-	if session.LiveIO != nil {
-		live = *session.LiveIO
-	}
-	left := line.Input
+	session.LiveIO = withKeyboardInput(session.LiveIO, line.Input)
+}
+
+// withKeyboardInput returns a copy of terminal, which may be nil, on which the given text is typed, followed by Ctrl-D.
+func withKeyboardInput(terminal *shell.LiveIO, text string) *shell.LiveIO {
+	live := ptr.Deref(terminal, shell.LiveIO{})
 	live.ReadLine = func() (string, bool) {
-		next, rest, more := strings.Cut(left, "\n")
-		left = rest
-		if !more {
-			return "", false
+		line, rest, hasNewline := strings.Cut(text, "\n")
+		text = rest
+		if hasNewline {
+			return line + "\n", true
 		}
-		return next + "\n", true
+		return line, line != ""
 	}
-	session.LiveIO = &live
+	return &live
 }
 
 // Wait advances the simulation until the command finishes or the run ends. If stop is not nil, it is called after each
@@ -484,6 +486,9 @@ func (r *ScenarioRun) Save(options SaveOptions) ([]byte, error) {
 	s := r.Scenario
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
 		{Key: "savedBy", Value: options.SavedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.savedSessionDuration(now).String()}}
+	if s.Copy != nil {
+		file = append(file, yaml.MapItem{Key: "dumpFingerprint", Value: s.Copy.Fingerprint()})
+	}
 	if admin := r.sessions[spec.AdminMachineName]; admin != nil && admin.Interactive {
 		file = append(file, yaml.MapItem{Key: "interactive", Value: true})
 	}
@@ -607,6 +612,9 @@ func (run *stepRun) toYAML(cluster *spec.ClusterSpec) yaml.MapSlice {
 		add("exit", run.result.ExitCode)
 	} else {
 		add("exit", "any")
+	}
+	if run.IsInterruptedWhileReading() {
+		add("input", run.Input)
 	}
 	if run.InterruptAfter != nil {
 		add("interrupt", run.InterruptAfter.String())

@@ -230,6 +230,10 @@ func (ss *stepSequence) start() {
 	if !s.Background {
 		ss.timeoutTimer = r.scope.After(scenario.StepTimeLimit, "endless step", func() { ss.done, ss.endTime = true, r.Now() })
 	}
+	if terminal := session.LiveIO; s.Input != "" {
+		session.LiveIO = withKeyboardInput(terminal, s.Input)
+		defer func() { session.LiveIO = terminal }() // The input is for this step only.
+	}
 	session.Run(s.Run).Then(r.scope, func(result shell.Result, _ error) {
 		ss.recordResult(run, result)
 		if !s.Background {

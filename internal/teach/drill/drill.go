@@ -123,11 +123,17 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 	if err != nil {
 		return nil, err
 	}
-	if session.Fingerprint != "" && !isFingerprintOf(session.Fingerprint, d.scenario) {
+	if d.DiffersFromThatOf(session) {
 		result.addNote("needs a review, because the drill's setup, task or time limit has changed since this session was saved, " +
 			"or the student used other parameters")
 	}
 	return result, nil
+}
+
+// DiffersFromThatOf reports whether a session was saved in a drill with another setup, task, time limit or parameters. It is false if the
+// session does not say, like a plain script.
+func (d *Drill) DiffersFromThatOf(session *SavedSession) bool {
+	return session.Fingerprint != "" && !isFingerprintOf(session.Fingerprint, d.scenario)
 }
 
 // TypeSession enters all lines of a session, and waits until the last command has ended.

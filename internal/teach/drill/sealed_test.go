@@ -21,7 +21,7 @@ import (
 // A key that changes the cluster must be in the learner's copy, or its sessions would replay differently.
 func TestEveryKeyOfADrillIsEitherCopiedOrWithheld(t *testing.T) {
 	replaced := []string{"ksim", "name", "title"}
-	withheld := []string{"savedBy", "level", "claims", "lesson", "duration", "try", "notes", "expect", "questions", "stage", "hints",
+	withheld := []string{"savedBy", "dumpFingerprint", "level", "claims", "lesson", "duration", "try", "notes", "expect", "questions", "stage", "hints",
 		"then", "solutions", "wrong", "causes"}
 	assert.ElementsMatch(t, source.StructYAMLKeys(reflect.TypeFor[scenario.Scenario]()),
 		slices.Concat(replaced, clusterSetupKeys, briefingKeys, withheld))

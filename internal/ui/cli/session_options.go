@@ -51,6 +51,9 @@ func (*SpeedFlag) Type() string { return "number" }
 // or the scenario, in that order.
 func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	options := in.ParsedArg.Options
+	for _, word := range o.MoreFiles {
+		options.MoreFiles = append(options.MoreFiles, ScenarioNameInArg(word))
+	}
 	options.Student = o.Student
 	options.ExamName = o.Exam
 	options.Record = o.RecordRuns

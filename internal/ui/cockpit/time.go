@@ -321,7 +321,12 @@ func (c *Cockpit) nameBranch(text string) {
 
 func (c *Cockpit) copyShareLink() {
 	c.clipboard = c.session.ShareLink(c.viewTime)
-	c.statusMessage = "Copied. Open it with: ksim play " + printable.ShellQuote(c.clipboard)
+	arguments := printable.ShellQuote(c.clipboard)
+	for _, file := range c.session.MoreFiles() { // A link names only one file, so copy all arguments.
+		arguments += " " + printable.ShellQuote(file)
+		c.clipboard = arguments
+	}
+	c.statusMessage = "Copied. Open it with: ksim play " + arguments
 	if c.clients != nil {
 		c.statusMessage = "Copied, without requests from real clients. :save includes them."
 	}

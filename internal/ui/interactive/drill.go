@@ -144,6 +144,9 @@ func printTask(s *cli.Streams, f *session.Session) {
 
 // runScript runs a script at a drill's prompt, and ends the drill.
 func runScript(s *cli.Streams, f *session.Session, typed *drill.SavedSession) {
+	if f.Drill.Attempt.DiffersFromThatOf(typed) {
+		s.PrintNote("warning: this session was saved with another setup, task, time limit or parameters, so its commands may have other effects")
+	}
 	(&prompt.Prompt{Streams: s, Session: f}).RunScript(typed.RecordedCommands())
 }
 

@@ -128,7 +128,9 @@ func keepScenarioJournal(s *cli.Streams, f *session.Session, subcommand, savePat
 }
 
 func (j *scenarioJournal) write() {
-	j.file.Write()
+	if len(j.session.Actions) > 0 { // If everything was undone, the journal keeps its last content, so that no work is lost.
+		j.file.Write()
+	}
 	if !session.IsRewritableFile(j.savePath) || wouldReplaceCommandsWithNone(j.session, j.savePath) {
 		return
 	}
@@ -167,8 +169,8 @@ func saveAtEnd(s *cli.Streams, f *session.Session, path string) (saved bool, err
 // exitCommandPattern matches a line that is empty or only closes the shell.
 var exitCommandPattern = regexp.MustCompile(`^\s*((exit|logout)(\s+\d+)?\s*;?\s*)?$`)
 
-// wouldReplaceCommandsWithNone reports whether the file at path holds a session with commands, while f has none other than exit.
+// wouldReplaceCommandsWithNone reports whether the file at path holds another session with commands, while f has none other than exit.
 func wouldReplaceCommandsWithNone(f *session.Session, path string) bool {
 	doesSomething := func(a session.Action) bool { return a.ClientMessage != nil || !exitCommandPattern.MatchString(a.Run) }
-	return !slices.ContainsFunc(f.Actions, doesSomething) && session.IsSavedSessionWithInput(path)
+	return !slices.ContainsFunc(f.Actions, doesSomething) && !f.HasOverwritten(path) && session.IsSavedSessionWithInput(path)
 }

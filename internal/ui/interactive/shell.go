@@ -42,14 +42,17 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer saveOnPanic(s, f)
+	if f.PromptClosed() {
+		return fmt.Errorf("%s: the session has already ended at that time; want an earlier time, or a link without exit", in.Word)
+	}
 	p := &prompt.Prompt{Streams: s, Session: f}
+	transcript := &transcriptWriter{}
 	if o.Transcript.Path != "" {
-		file, err := os.Create(o.Transcript.Path)
-		if err != nil {
+		if transcript.file, err = os.Create(o.Transcript.Path); err != nil {
 			return fmt.Errorf("--transcript: %v", err)
 		}
-		defer file.Close()
-		p.Transcript = file
+		defer transcript.file.Close()
+		p.Transcript = transcript
 	}
 	status := 0
 	if typed == nil {
@@ -69,13 +72,30 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	if saved && in.Copy != nil { // the replay command also needs the cluster dump's files
-		s.PrintNote("saved; to replay it: %s", f.ReplayCommand(o.SaveFile.Path))
+	if partial := f.DescribePartialSave(); saved && (partial != "" || in.Copy != nil) { // With a dump, the replay also needs its files.
+		s.PrintNote("saved%s; to replay it: %s", partial, f.ReplayCommand(o.SaveFile.Path))
+	}
+	if transcript.err != nil {
+		return fmt.Errorf("--transcript: the file is incomplete: %v", transcript.err)
 	}
 	if status != cli.ExitOK {
 		return cli.ExitStatus(status)
 	}
 	return o.CheckNotices(f.Notices())
+}
+
+// transcriptWriter writes the file of --transcript. It keeps the first error instead of returning it, because that would cut off the output
+// of the simulated command and make it fail.
+type transcriptWriter struct {
+	file *os.File
+	err  error
+}
+
+func (w *transcriptWriter) Write(text []byte) (int, error) {
+	if w.err == nil {
+		_, w.err = w.file.Write(text)
+	}
+	return len(text), nil
 }
 
 // checkFiles checks that the files of --save and --transcript can be written, and overwrite neither an input nor each other.

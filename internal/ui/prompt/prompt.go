@@ -29,6 +29,7 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/internal/ui/cli"
 	"ksim/sim/shell"
+	"ksim/sim/userland/program"
 )
 
 // Prompt reads commands and runs them in a session.
@@ -186,6 +187,9 @@ func (p *Prompt) readInput() (line string, more bool) {
 	p.Session.UpdateJournal()
 	line, err := p.userInput.ReadLine("")
 	p.aborted = errors.Is(err, ErrAborted) || errors.Is(err, ErrTerminalClosed)
+	if p.aborted {
+		return program.CtrlC, true
+	}
 	if err != nil {
 		return "", false
 	}

@@ -17,7 +17,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// scriptedReader is a Terminal that returns predefined lines. "^D" stands for Ctrl-D.
+// scriptedReader is a Terminal that returns predefined lines. "^D" stands for Ctrl-D, and "^C" for Ctrl-C.
 type scriptedReader struct {
 	terminal
 	lines []string
@@ -26,8 +26,11 @@ type scriptedReader struct {
 func (r *scriptedReader) ReadLine(string) (string, error) {
 	line := r.lines[0]
 	r.lines = r.lines[1:]
-	if line == "^D" {
+	switch line {
+	case "^D":
 		return "", io.EOF
+	case "^C":
+		return "", ErrAborted
 	}
 	return line, nil
 }
@@ -61,6 +64,23 @@ func TestCtrlDLeavesTheInnermostShell(t *testing.T) {
 		"hostname", "^D")
 	assert.Equal(t, "cp-1\nbash: syntax error: unexpected end of file\nlogout\ncp-1\n"+
 		"logout\nConnection to cp-1 closed.\nadmin\n\n", out)
+}
+
+func TestCtrlCWhileACommandReadsStopsTheRestOfTheLine(t *testing.T) {
+	const check, want = "echo $? $PWD $(cat new old)", "130 /tmp half precious\n"
+	out, p := runPromptWithInput(t, sandboxScenario, "echo precious > /tmp/old", "cd /tmp; cat > new && mv new old", "half", "^C", check, "^D")
+	assert.Equal(t, want+"\n", out)
+
+	saved, err := scenario.Parse(scenario.Source{Name: "saved", Data: p.Session.Save()})
+	require.NoError(t, err)
+	_, result, err := runner.Execute(saved, runner.Options{})
+	require.NoError(t, err)
+	assert.Equal(t, want, result.Steps[2].Stdout, "the saved scenario")
+
+	p.Session.Undo()
+	p.Session.Terminal = nil
+	p.Session.RunBlockingCommand(runner.RecordedCommand{Run: check}, nil)
+	assert.Equal(t, want, p.Session.TakeOutput(), "the replay after an undo")
 }
 
 // A saved session includes keyboard input and editor changes, but not undone commands.

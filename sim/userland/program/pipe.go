@@ -22,6 +22,7 @@ type Pipe struct {
 
 	tty                   *TTY                            // set if this pipe is the input of a pseudo-terminal
 	readKeyboard          func() (line string, more bool) // set if this pipe reads from a user's keyboard
+	awaitsInterrupt       bool                            // the user has pressed Ctrl-C instead of typing a line
 	unread                []byte
 	extents               []hardware.Extent // data that follows unread and has not been turned into bytes
 	extentBudget          *WorkBudget       // the budget that is charged when extents are converted to bytes
@@ -40,8 +41,12 @@ const ExitBrokenPipe = 141
 // NewPipeFromText returns a pipe that yields text followed by EOF. Programs read files through such a pipe.
 func NewPipeFromText(text string) *Pipe { return &Pipe{unread: []byte(text), writeClosed: true} }
 
+// CtrlC is the line that stands for Ctrl-C in the input of a KeyboardPipe.
+const CtrlC = "\x03"
+
 // KeyboardPipe returns a pipe that reads from a user's terminal. It calls readLine whenever a program needs a line; virtual
-// time is paused during the call. readLine returns more == false for Ctrl-D.
+// time is paused during the call. readLine returns more == false for Ctrl-D. If it returns CtrlC, the reader blocks, and the
+// caller has to interrupt the command.
 func KeyboardPipe(readLine func() (line string, more bool)) *Pipe {
 	return &Pipe{readKeyboard: readLine}
 }
@@ -60,7 +65,10 @@ func (p *Pipe) fill(proc *sim.Proc) {
 		return
 	case p.tty != nil && p.tty.deliverNextLine():
 		return
-	case p.readKeyboard == nil:
+	case p.awaitsInterrupt && proc == nil: // This reader cannot block.
+		p.writeClosed = true
+		return
+	case p.readKeyboard == nil || p.awaitsInterrupt:
 		if p.OnReaderBlocked != nil {
 			p.OnReaderBlocked()
 		}
@@ -68,6 +76,10 @@ func (p *Pipe) fill(proc *sim.Proc) {
 		return
 	}
 	line, more := p.readKeyboard()
+	if line == CtrlC {
+		p.awaitsInterrupt = true
+		return
+	}
 	p.unread, p.writeClosed = append(p.unread, line...), !more
 }
 

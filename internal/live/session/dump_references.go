@@ -1,0 +1,113 @@
+package session
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ksim/internal/load"
+	"ksim/internal/report/printable"
+)
+
+// dumpReference says how a saved session refers to one of the files from which its cluster was copied. A scenario cannot refer to files
+// outside its folder, so the user has to copy those.
+type dumpReference struct {
+	name     string // relative to the folder of the saved session
+	copyFrom string // the path to copy; "" if the file is in that folder already
+	isFolder bool
+}
+
+// pipePlaceholder stands for an input that cannot be read again, such as a pipe, in a command that is shown to the user.
+const pipePlaceholder = "THE-PIPED-INPUT"
+
+// dumpReferences returns a reference to each dump or snapshot file, for a session that is saved in the given folder. The result does not
+// change during a session.
+func (s *Session) dumpReferences(folder string) []dumpReference {
+	folder, _ = filepath.Abs(folder) // If Abs fails, all files are treated as being outside the folder.
+	if references, isKnown := s.dumpReferencesByFolder[folder]; isKnown {
+		return references
+	}
+	var references []dumpReference
+	for _, path := range s.Scenario.DumpAndSnapshotPaths() {
+		whole, _ := filepath.Abs(path)
+		name, err := filepath.Rel(folder, whole)
+		info, statErr := os.Stat(path)
+		reference := dumpReference{name: name}
+		switch {
+		case path == load.StdinName || statErr == nil && !info.IsDir() && !info.Mode().IsRegular() || strings.HasPrefix(path, "/dev/fd/"):
+			reference = dumpReference{name: "piped.yaml", copyFrom: pipePlaceholder}
+		case err != nil || !filepath.IsLocal(name):
+			reference = dumpReference{name: filepath.Base(whole), copyFrom: path, isFolder: statErr == nil && info.IsDir()}
+		}
+		if reference.copyFrom != "" {
+			reference.name = unusedName(folder, reference, references)
+		}
+		references = append(references, reference)
+	}
+	if s.dumpReferencesByFolder == nil {
+		s.dumpReferencesByFolder = map[string][]dumpReference{}
+	}
+	s.dumpReferencesByFolder[folder] = references
+	return references
+}
+
+// unusedName returns a name under which a file can be copied into folder without replacing different content: its own, or one with a number,
+// such as cluster-2.yaml.
+func unusedName(folder string, file dumpReference, others []dumpReference) string {
+	stem, extensions, hasExtension := strings.Cut(file.name, ".")
+	if hasExtension {
+		extensions = "." + extensions
+	}
+	name := file.name
+	for number := 2; ; number++ {
+		path := filepath.Join(folder, name)
+		_, err := os.Lstat(path)
+		isFree := err != nil || haveSameContent(path, file.copyFrom)
+		if isFree && !slices.ContainsFunc(others, func(other dumpReference) bool { return other.name == name }) {
+			return name
+		}
+		name = fmt.Sprintf("%s-%d%s", stem, number, extensions)
+	}
+}
+
+// haveSameContent reports whether two paths name regular files that can be read and are equal.
+func haveSameContent(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	if errA != nil || errB != nil || !infoA.Mode().IsRegular() || !infoB.Mode().IsRegular() || infoA.Size() != infoB.Size() {
+		return false
+	}
+	textA, errA := os.ReadFile(a)
+	textB, errB := os.ReadFile(b)
+	return errA == nil && errB == nil && bytes.Equal(textA, textB)
+}
+
+// dumpNames returns the names by which a session that is saved in file refers to its dump and snapshot files.
+func (s *Session) dumpNames(file string) []string {
+	var names []string
+	for _, reference := range s.dumpReferences(filepath.Dir(file)) {
+		names = append(names, filepath.ToSlash(reference.name))
+	}
+	return names
+}
+
+// commandOnScenarioFile returns the shell command that runs a subcommand of ksim on a session that is saved in file. It first copies the
+// files that the session needs.
+func (s *Session) commandOnScenarioFile(subcommand, file string) string {
+	var commands []string
+	folder := filepath.Dir(file)
+	for _, reference := range s.dumpReferences(folder) {
+		if reference.copyFrom == "" {
+			continue
+		}
+		program, from := "cp", reference.copyFrom
+		if reference.isFolder { // With "/.", the command does the same if the copy already exists.
+			program, from = "cp -R", filepath.Clean(from)+"/."
+		}
+		commands = append(commands, program+" "+printable.ShellQuote(from)+" "+printable.ShellQuote(filepath.Join(folder, reference.name)))
+	}
+	return strings.Join(append(commands, "ksim "+subcommand+" "+printable.ShellQuote(file)), " && ")
+}
