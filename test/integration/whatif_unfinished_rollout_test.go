@@ -57,13 +57,10 @@ func TestARolloutInADumpIsNotFinishedWhileTheCopyStarts(t *testing.T) {
 	}
 }
 
-func TestAnEvictionFromALostNodeIsNotMistakenForARollout(t *testing.T) {
+func TestAnEvictionByATaintIsNotMistakenForARollout(t *testing.T) {
 	c := clusterInRollout("StatefulSet", "replicas: 3, updateStrategy: {type: OnDelete},", readyPodStatusSince("10:00"))
-	c.replaceFirst(`{name: a, creationTimestamp: "2026-06-10T14:00:00Z"},
-  status: {`, `{name: a, creationTimestamp: "2026-06-10T14:00:00Z"},
-  spec: {taints: [{key: node.kubernetes.io/unreachable, effect: NoExecute, timeAdded: "2026-06-10T13:59:55Z"}]},
-  status: {conditions: [{type: Ready, status: Unknown, lastTransitionTime: "2026-06-10T13:59:55Z"}], `)
-	c.replaceFirst("spec: {nodeName: a,", "spec: {nodeName: a, tolerations: ["+defaultToleration+"],")
+	c.replaceFirst("Node, metadata: {name: a,", "Node, spec: {taints: [{key: retired, effect: NoExecute}]}, metadata: {name: a,")
+	c.replaceFirst("{nodeName: a,", "{nodeName: a, tolerations: [{key: retired, operator: Exists, effect: NoExecute, tolerationSeconds: 300}],")
 	baseline, err := whatif.RunBaseline(scenario.CopyOfDump(mustReadDump(t, c.String())), "", 10*time.Minute, nil)
 	require.NoError(t, err)
 	assert.Empty(t, baseline.NotExamined)
