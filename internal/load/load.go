@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"ksim/internal/host/files"
+	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/manifest"
 	"ksim/internal/teach/drill"
@@ -38,6 +39,9 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 	if nameOrPath == "-" {
 		return readStdinOnce()
 	}
+	if IsPipe(nameOrPath) {
+		return readPipeOnce(nameOrPath)
+	}
 	if IsFilePath(nameOrPath) {
 		return ReadFile(nameOrPath, "a scenario file")
 	}
@@ -60,6 +64,49 @@ func DefaultScenario(name string) (scenario.Source, error) {
 
 // readStdinOnce returns the scenario on standard input. A scenario may be loaded again with other settings, but a pipe can be read only once.
 var readStdinOnce = sync.OnceValues(func() (scenario.Source, error) { return ReadFile(StdinName, "a scenario file") })
+
+// IsPipe reports whether an argument is "-", or names a pipe such as /dev/stdin or the result of <(COMMAND).
+func IsPipe(name string) bool {
+	info, err := os.Stat(name)
+	return name == "-" || err == nil && info.Mode()&fs.ModeNamedPipe != 0
+}
+
+// pipeContent is what was read from a pipe.
+type pipeContent struct {
+	pipe fs.FileInfo
+	read func() (scenario.Source, error)
+}
+
+// pipeContents holds the pipes that readPipeOnce has read.
+var pipeContents struct {
+	sync.Mutex
+	all []pipeContent
+}
+
+// readPipeOnce is like readStdinOnce, for a pipe with a name.
+func readPipeOnce(name string) (scenario.Source, error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return scenario.Source{}, &fileError{location: name, cause: err}
+	}
+	pipeContents.Lock()
+	defer pipeContents.Unlock()
+	i := slices.IndexFunc(pipeContents.all, func(c pipeContent) bool { return os.SameFile(c.pipe, info) })
+	if i < 0 {
+		i = len(pipeContents.all)
+		read := sync.OnceValues(func() (scenario.Source, error) { return ReadFile(name, "a scenario file") })
+		pipeContents.all = append(pipeContents.all, pipeContent{info, read})
+	}
+	return pipeContents.all[i].read()
+}
+
+// PathAsShellArg returns a path as a shell argument that ksim cannot mistake for a flag or a built-in scenario.
+func PathAsShellArg(path string) string {
+	if strings.HasPrefix(path, "-") || slices.Contains(scenario.Builtins(), path) {
+		path = "./" + path
+	}
+	return printable.ShellQuote(path)
+}
 
 // StdinName is the file name that messages use for the argument "-".
 const StdinName = "/dev/stdin"

@@ -24,6 +24,9 @@ func CheckIsScenario(name string, data []byte) error {
 		return fmt.Errorf("%s is a part of incidents, not a scenario; ksim check tests a cause, and "+
 			"ksim drill --random --causes FOLDER draws it", name)
 	}
+	if drill.IsExam(data) && IsPipe(name) {
+		return fmt.Errorf("%s is an exam; want an ordinary file, not a pipe", name)
+	}
 	if drill.IsExam(data) {
 		return fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site", name)
 	}

@@ -37,7 +37,7 @@ func (s *Session) dumpReferences(folder string) []dumpReference {
 		info, statErr := os.Stat(path)
 		reference := dumpReference{name: name}
 		switch {
-		case path == load.StdinName || statErr == nil && !info.IsDir() && !info.Mode().IsRegular() || strings.HasPrefix(path, "/dev/fd/"):
+		case path == load.StdinName || strings.HasPrefix(path, "/dev/fd/"):
 			reference = dumpReference{name: "piped.yaml", copyFrom: pipePlaceholder}
 		case err != nil || !filepath.IsLocal(name):
 			reference = dumpReference{name: filepath.Base(whole), copyFrom: path, isFolder: statErr == nil && info.IsDir()}
@@ -109,5 +109,5 @@ func (s *Session) commandOnScenarioFile(subcommand, file string) string {
 		}
 		commands = append(commands, program+" "+printable.ShellQuote(from)+" "+printable.ShellQuote(filepath.Join(folder, reference.name)))
 	}
-	return strings.Join(append(commands, "ksim "+subcommand+" "+printable.ShellQuote(file)), " && ")
+	return strings.Join(append(commands, "ksim "+subcommand+" "+load.PathAsShellArg(file)), " && ")
 }

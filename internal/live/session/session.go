@@ -400,9 +400,15 @@ func (s *Session) DifferencesFromBaseline() []story.Line {
 	return s.baselineDiff.Lines()
 }
 
-// SaveAs saves the session to a new file, or overwrites the file it was last saved to. An empty path means that last
-// file. SaveAs returns the command that replays the session.
+// quotedWordPattern matches a word in double or single quotes.
+var quotedWordPattern = regexp.MustCompile(`^(?:"([^"]+)"|'([^']+)')$`)
+
+// SaveAs saves the session to a new file, or overwrites the file it was last saved to. The path may be in quotes, and an empty one means
+// that last file. SaveAs returns the command that replays the session.
 func (s *Session) SaveAs(path string) (replay string, err error) {
+	if quoted := quotedWordPattern.FindStringSubmatch(path); quoted != nil {
+		path = quoted[1] + quoted[2]
+	}
 	path = cmp.Or(path, s.savedAs, "session.yaml")
 	if rest, ok := strings.CutPrefix(path, "~/"); ok {
 		home, _ := os.UserHomeDir()
@@ -411,6 +417,8 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	write := s.writeNewFile
 	if path == s.savedAs {
 		write = s.replaceFile
+	} else if _, err := os.Lstat(path); err == nil {
+		return "", fmt.Errorf("%s: file exists; choose a new name", path)
 	}
 	if err := s.saveUsing(path, write); err != nil {
 		return "", err
@@ -419,17 +427,17 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	return s.ReplayCommand(path), nil
 }
 
-// DescribePartialSave returns a phrase to follow the word "saved", which warns that steps and notes after the current time are not saved.
-// It returns "" unless this session replays a saved one and has not reached its end.
+// DescribePartialSave returns a phrase to follow the word "saved", which warns that notes after the current time are not saved, nor the later
+// steps of a saved session that this one replays. It returns "" if there are none.
 func (s *Session) DescribePartialSave() string {
-	if s.Scenario.SavedByVersion == "" {
-		return ""
+	upToNow := " up to " + story.FormatClock(s.Now())
+	switch {
+	case s.Scenario.SavedByVersion != "" && len(s.Scenario.Steps) > 0 && !s.HasBegunLastStep():
+		return upToNow + ", without the file's later steps and notes"
+	case slices.ContainsFunc(s.Scenario.Notes, func(n scenario.Note) bool { return n.At > s.Now() }):
+		return upToNow + ", without later notes"
 	}
-	hasLaterNote := slices.ContainsFunc(s.Scenario.Notes, func(n scenario.Note) bool { return n.At > s.Now() })
-	if !hasLaterNote && (len(s.Scenario.Steps) == 0 || s.HasBegunLastStep()) {
-		return ""
-	}
-	return " up to " + story.FormatClock(s.Now()) + ", without the file's later steps and notes"
+	return ""
 }
 
 // SaveOverwriting saves the session to path, overwriting any existing file.

@@ -180,6 +180,12 @@ func checkMachineAliases(aliases map[string]string) error {
 // expected; if several events match that entry, the best fit is used.
 func findTimeZero(t *Timeline, o *Observation, hints VerifyOptions) (*timelineComparison, error) {
 	if !hints.Start.IsZero() {
+		for i, s := range t.Steps { // --start replaces only the logged time of the first step.
+			if m := o.stepRecords[s.ID]; i > 0 && m != nil && m.at.Before(hints.Start) {
+				return nil, fmt.Errorf("--start: %s has the step %q at %s, which is before time zero; want an earlier time, or no --start",
+					m.sourceFile, s.ID, m.at.UTC().Format(time.RFC3339))
+			}
+		}
 		return compareWithTimeline(t, o, hints, stepTime{at: hints.Start}, nil).withTimeZeroSource("--start"), nil
 	}
 	for _, s := range t.Steps {

@@ -320,7 +320,7 @@ func (s *StateIndex) podShortagePeriods(w *Workload) []Period {
 		switch {
 		case supply.isComplete:
 			last.To = min(last.To, t)
-		case t-last.To <= moment:
+		case last.To > 0 && t-last.To <= moment:
 			last.To = NeverTime
 		default:
 			all = append(all, Period{From: t, To: NeverTime})

@@ -20,6 +20,7 @@ import (
 
 	"ksim/internal/host/files"
 	"ksim/internal/host/version"
+	"ksim/internal/load"
 	"ksim/internal/report/debrief"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
@@ -159,13 +160,12 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	noteMissingFingerprints(s, all)
 	report := newClassReport(scenario, all)
 	report.isStrict = o.Strict
-	if err := report.write(s, o.Output); err != nil {
-		return err
+	var debriefErr error
+	if o.DebriefFolder != "" { // Write these first, because ksim ends if a program such as head stops reading the table.
+		debriefErr = writeDebriefs(s, o.DebriefFolder, all)
 	}
-	if o.DebriefFolder != "" {
-		if err := writeDebriefs(s, o.DebriefFolder, all); err != nil {
-			return err
-		}
+	if err := errors.Join(report.write(s, o.Output), debriefErr); err != nil {
+		return err
 	}
 	if failed {
 		return cli.StatusErrorf(cli.ExitInternal, "ksim failed on at least one session, which is not the students' fault")
@@ -201,6 +201,9 @@ func (s *submission) addReviewNotes(exam *cli.ExamFile) {
 // loadDrillOrExam loads what is graded. An exam is also returned as a scenario with one grade entry for each of its drills.
 // For a single drill, the exam is nil.
 func loadDrillOrExam(s *cli.Streams, word string) (*scenario.Scenario, *cli.ExamFile, error) {
+	if load.IsPipe(cli.ScenarioNameInArg(word)) {
+		return nil, nil, fmt.Errorf("%s: the drill or exam is read again for each student; want an ordinary file, not a pipe", word)
+	}
 	exam, err := cli.LoadExam(word, false)
 	if err != nil {
 		return nil, nil, err

@@ -144,7 +144,8 @@ func marshalFile(file *source.Node) ([]byte, error) {
 // removed.
 var (
 	requiredKeys        = []string{"ksim", "name", "seed", "duration", "cluster", "expect", "run", "at", "after", "when"}
-	shrinkableCountKeys = []string{"workers", "controlPlanes", "etcd", "replicas", "parallelism", "completions"}
+	podCountKeys        = []string{"replicas", "parallelism", "completions"}
+	shrinkableCountKeys = append([]string{"workers", "controlPlanes", "etcd"}, podCountKeys...)
 )
 
 // prune removes as much as possible from a node and its children, largest parts first.
@@ -154,6 +155,8 @@ func (f *shrinker) prune(n *source.Node) {
 		for _, p := range n.MapEntries {
 			if p.Key.Text == "workers" {
 				f.minimizeNumber(p.Value, 0)
+			} else if slices.Contains(podCountKeys, p.Key.Text) && f.failure.isUnexplained() {
+				continue // The condition may count pods, and with fewer of them it could never hold.
 			} else if slices.Contains(shrinkableCountKeys, p.Key.Text) {
 				f.minimizeNumber(p.Value, 1)
 			}

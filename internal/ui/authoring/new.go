@@ -8,12 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strconv"
 	"strings"
 
 	"ksim/internal/host/files"
-	"ksim/internal/report/printable"
+	"ksim/internal/load"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
 	"ksim/internal/ui/cli"
@@ -45,7 +44,7 @@ func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 	}
 	data, _ := templates.ReadFile("templates/" + template + ".yaml") // reading an embedded file cannot fail
 	textFor := func(file string) string {
-		return strings.NewReplacer(template+".yaml", pathAsShellArg(file), template, quoteYAMLIfNeeded(name)).Replace(string(data))
+		return strings.NewReplacer(template+".yaml", load.PathAsShellArg(file), template, quoteYAMLIfNeeded(name)).Replace(string(data))
 	}
 	if path == "-" {
 		fmt.Fprint(cli.RawWriter(s.Out, s.OutIsTerminal), textFor(name+".yaml"))
@@ -59,16 +58,8 @@ func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 	}
-	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, pathAsShellArg(path))
+	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, load.PathAsShellArg(path))
 	return nil
-}
-
-// pathAsShellArg returns a path as a shell argument that ksim cannot mistake for a flag or a built-in scenario.
-func pathAsShellArg(path string) string {
-	if strings.HasPrefix(path, "-") || slices.Contains(scenario.Builtins(), path) {
-		path = "./" + path
-	}
-	return printable.ShellQuote(path)
 }
 
 // quoteYAMLIfNeeded returns a scenario's name as a YAML string: in quotes if YAML would take it for something else, such as a number.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -126,6 +127,9 @@ func (f OutputFile) CheckSafeToWrite(read []ScenarioInput) error {
 	if f.Path == "" {
 		return nil
 	}
+	if f.Path == "-" {
+		return fmt.Errorf("--%s: want a file name, not -; for standard output, use /dev/stdout", f.Flag)
+	}
 	if err := files.CheckOutputPath(f.Path); err != nil {
 		return fmt.Errorf("--%s: %w", f.Flag, err)
 	}
@@ -139,6 +143,19 @@ func (f OutputFile) CheckSafeToWrite(read []ScenarioInput) error {
 		}
 	}
 	return nil
+}
+
+// CheckReplacesNoYAML returns an error if the file is an existing YAML file, such as a scenario that became the flag's value because the
+// real one was forgotten. isEarlierOutput recognizes the files that may be replaced even so; it may be nil.
+func (f OutputFile) CheckReplacesNoYAML(isEarlierOutput func(text []byte) bool) error {
+	info, err := os.Stat(f.Path)
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 || !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(f.Path)) {
+		return nil
+	}
+	if text, err := files.Read(f.Path, source.MaxFileBytes); err == nil && isEarlierOutput != nil && isEarlierOutput(text) {
+		return nil
+	}
+	return fmt.Errorf("--%s: %s may be a scenario or a manifest, and would be overwritten; name another file, or delete it first", f.Flag, f.Path)
 }
 
 // IsSameAs reports whether both flags are given and name the same file, which need not exist yet.

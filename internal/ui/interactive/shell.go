@@ -1,10 +1,14 @@
 package interactive
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
+	"ksim/internal/live/session"
 	"ksim/internal/report/story"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/prompt"
@@ -65,6 +69,9 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 			return err
 		}
 	} else {
+		if o.SaveFile.Path != "" || o.Transcript.Path != "" {
+			signal.Ignore(syscall.SIGPIPE) // Finish the files even if a program such as head stops reading the output.
+		}
 		status = p.RunScript(typed.RecordedCommands())
 	}
 	p.PrintFinalNotices()
@@ -84,8 +91,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	return o.CheckNotices(f.Notices())
 }
 
-// transcriptWriter writes the file of --transcript. It keeps the first error instead of returning it, because that would cut off the output
-// of the simulated command and make it fail.
+// transcriptWriter writes the file of --transcript. It keeps the first error, and writes nothing after it.
 type transcriptWriter struct {
 	file *os.File
 	err  error
@@ -95,7 +101,7 @@ func (w *transcriptWriter) Write(text []byte) (int, error) {
 	if w.err == nil {
 		_, w.err = w.file.Write(text)
 	}
-	return len(text), nil
+	return len(text), w.err
 }
 
 // checkFiles checks that the files of --save and --transcript can be written, and overwrite neither an input nor each other.
@@ -107,6 +113,9 @@ func (o *ShellOptions) checkFiles(s *cli.Streams, in cli.ScenarioInput) error {
 		if err := file.CheckStdin(s); err != nil {
 			return err
 		}
+	}
+	if err := cmp.Or(o.SaveFile.CheckReplacesNoYAML(session.IsSavedSession), o.Transcript.CheckReplacesNoYAML(nil)); err != nil {
+		return err
 	}
 	if o.SaveFile.IsSameAs(o.Transcript) {
 		return fmt.Errorf("--save and --transcript: both write %s", o.SaveFile.Path)

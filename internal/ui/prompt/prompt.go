@@ -170,7 +170,17 @@ func (p *Prompt) printNotices() {
 }
 
 // teeTranscript returns a writer that writes to both w and the transcript.
-func (p *Prompt) teeTranscript(w io.Writer) io.Writer { return io.MultiWriter(w, p.Transcript) }
+func (p *Prompt) teeTranscript(w io.Writer) io.Writer {
+	return io.MultiWriter(infallibleWriter{w}, infallibleWriter{p.Transcript})
+}
+
+// infallibleWriter hides the errors of one of the host's streams, which would make a simulated command fail. The stream's owner reports them.
+type infallibleWriter struct{ stream io.Writer }
+
+func (w infallibleWriter) Write(text []byte) (int, error) {
+	_, _ = w.stream.Write(text)
+	return len(text), nil
+}
 
 // promptText returns the prompt, which shows the time, the machine and the directory.
 func (p *Prompt) promptText() string {
@@ -331,21 +341,17 @@ func (p *Prompt) runBuiltin(command string) bool {
 	return true
 }
 
-// quotedWordPattern matches a word in double or single quotes.
-var quotedWordPattern = regexp.MustCompile(`^(?:"([^"]+)"|'([^']+)')$`)
-
 func (p *Prompt) runSaveCommand(args []string) (string, error) {
-	if quoted := quotedWordPattern.FindStringSubmatch(strings.Join(args, " ")); quoted != nil {
-		args = []string{quoted[1] + quoted[2]}
-	}
-	if len(args) != 1 || strings.HasPrefix(args[0], "-") {
+	path := strings.Join(args, " ")
+	isQuoted := strings.HasPrefix(path, `"`) || strings.HasPrefix(path, "'")
+	if len(args) != 1 && !isQuoted || strings.HasPrefix(path, "-") {
 		return "", errUsage
 	}
 	if p.userInput == nil {
 		return "", errors.New("works only at an interactive prompt: a script cannot write files here " +
 			"(see ksim shell --save)")
 	}
-	replay, err := p.Session.SaveAs(args[0])
+	replay, err := p.Session.SaveAs(path)
 	if err != nil {
 		return "", err
 	}

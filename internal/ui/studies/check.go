@@ -374,6 +374,9 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	if path := o.Output.Path; path == "json" || path == "yaml" { // In other commands, -o chooses a format.
 		return fmt.Errorf("--output: %s is a format, but shrink always writes YAML; want a file, such as small.yaml or ./%[1]s", path)
 	}
+	if o.Output.Path == "-" {
+		o.Output.Path = ""
+	}
 	work := cli.NewExecutor(s)
 	o.KeepAllSections = true
 	loaded, err := o.LoadIgnoringTime(s, words...)

@@ -304,7 +304,7 @@ func (o *RunOptions) checkFiles(loaded []cli.ScenarioInput) error {
 	}
 	files := []cli.OutputFile{o.HTML, o.SVG, o.JUnit}
 	for i, file := range files {
-		if err := file.CheckSafeToWrite(loaded); err != nil {
+		if err := cmp.Or(file.CheckSafeToWrite(loaded), file.CheckReplacesNoYAML(nil)); err != nil {
 			return err
 		}
 		for _, earlier := range files[:i] {
