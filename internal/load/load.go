@@ -15,7 +15,6 @@ import (
 	"sync"
 
 	"ksim/internal/host/files"
-	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/manifest"
 	"ksim/internal/teach/drill"
@@ -98,14 +97,6 @@ func readPipeOnce(name string) (scenario.Source, error) {
 		pipeContents.all = append(pipeContents.all, pipeContent{info, read})
 	}
 	return pipeContents.all[i].read()
-}
-
-// PathAsShellArg returns a path as a shell argument that ksim cannot mistake for a flag or a built-in scenario.
-func PathAsShellArg(path string) string {
-	if strings.HasPrefix(path, "-") || slices.Contains(scenario.Builtins(), path) {
-		path = "./" + path
-	}
-	return printable.ShellQuote(path)
 }
 
 // StdinName is the file name that messages use for the argument "-".

@@ -2,7 +2,6 @@ package load
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -37,7 +36,7 @@ func CheckIsScenario(name string, data []byte) error {
 	if hasKey("policy") {
 		return fmt.Errorf("%s is a topology, not a scenario; ksim topology show checks it, and ksim topology compare tests its policy", name)
 	}
-	if !scenario.IsManifest(data) && !slices.ContainsFunc([]string{"name", "manifests", "steps", "expect"}, hasKey) {
+	if _, err := scenario.ParseTopology(scenario.Source{Name: name, Data: data}); err == nil {
 		return fmt.Errorf(`%s is a topology, not a scenario; ksim topology show checks it. To make it a scenario, add "ksim: 1" and a name`, name)
 	}
 	return nil

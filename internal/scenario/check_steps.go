@@ -90,6 +90,9 @@ func (c *validator) checkStep(s *Step, last *time.Duration) {
 	c.rejectExcessiveDuration("after", s.After)
 	c.rejectExcessiveDuration("timeout", s.Timeout)
 	c.rejectExcessiveDuration("interrupt", s.InterruptAfter)
+	if s.IsInterruptedWhileReading() && s.InterruptAfter == nil && !s.Background {
+		c.warn(&s.Input, 0, "input: ends with Ctrl-C, but the step has no interrupt:, so it waits forever")
+	}
 	c.checkMachineName(&s.Machine, "on")
 	if c.isEmptyText(&s.Machine) {
 		c.warn(&s.Machine, 0, "on: the value is empty, so it has no effect; name a machine, or leave it out")

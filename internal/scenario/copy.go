@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -105,6 +106,23 @@ func (c *ClusterCopy) Fingerprint() string {
 	return fmt.Sprintf("xxh-%016x", hash.Sum64())
 }
 
+// hashOfInput returns a hash of a file or a folder. In a folder, saved sessions and other files without objects do not count.
+func hashOfInput(data []byte) uint64 {
+	if !dump.IsConcatenatedFiles(data) {
+		return xxhash.Sum64(data)
+	}
+	hash := xxhash.New()
+	for _, file := range dump.SplitConcatenatedFiles(data) {
+		if len(file.Data) > 0 && !IsSavedSession(file.Data) {
+			fmt.Fprintln(hash, xxhash.Sum64(file.Data))
+		}
+	}
+	return hash.Sum64()
+}
+
+// IsSavedSession reports whether text is that of a session that ksim has saved.
+func IsSavedSession(text []byte) bool { return bytes.Contains(text, []byte("\nsavedBy:")) }
+
 // readInputs parses each file with read, and combines the problems from all files into one error.
 func readInputs(files []Source, read func(name string, data []byte) (*manifest.Input, error)) ([]*manifest.Input, error) {
 	var inputs []*manifest.Input
@@ -120,7 +138,7 @@ func readInputs(files []Source, read func(name string, data []byte) (*manifest.I
 		case in.State == nil && len(in.Manifests) == 0:
 			all.AddInFile(f.Name, 1, 1, "there are no Kubernetes objects; if a command such as helm template was to print them, it has failed")
 		default:
-			in.Hash = xxhash.Sum64(f.Data)
+			in.Hash = hashOfInput(f.Data)
 		}
 		inputs = append(inputs, in)
 	}

@@ -289,7 +289,7 @@ type Step struct {
 	Output         string         `yaml:"output" doc:"a regular expression that must match in stdout+stderr; ^ $: line ends"`
 	Background     bool           `yaml:"background" doc:"true: do not wait for it"`
 	InterruptAfter *time.Duration `yaml:"interrupt" doc:"Ctrl-C after that time, if it has not ended"`
-	Input          string         `yaml:"input" doc:"in a saved session: what the command read from the keyboard before Ctrl-C"`
+	Input          string         `yaml:"input" doc:"in a saved session: what was typed while the command ran; \\x03 at the end is Ctrl-C"`
 
 	Line int // line number in the scenario file; 0 for a step that was typed interactively
 }

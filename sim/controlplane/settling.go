@@ -12,8 +12,7 @@ import (
 //   - Clients have no rate limits, except for creating pods while LimitsPodCreation is set.
 //   - Events of the type Normal are not written.
 //   - Kubelets do not report the statuses through which a starting pod passes, unless it has a DNS name of its own.
-//   - The controllers of ReplicaSets, PodDisruptionBudgets and endpoints handle the changes of pods in batches, except for Services
-//     with publishNotReadyAddresses.
+//   - The controllers of ReplicaSets, PodDisruptionBudgets and endpoints handle the changes of pods in batches.
 type Settling struct {
 	On bool
 	// LimitsPodCreation keeps the rate limits for requests that create pods. Those limits decide which workload gets scarce room or quota:

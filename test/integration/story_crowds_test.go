@@ -205,3 +205,8 @@ func TestAPodWithAnInitContainerWaitsForAVolumeOnlyUntilItIsMounted(t *testing.T
 		assert.Contains(t, run.Pods[i].WaitReason, want)
 	}
 }
+
+func TestAWorkloadThatTheFirstStepCreatesHasNotRecovered(t *testing.T) {
+	run := simulatedRun(t, "duration: 30s\ncluster: "+threeWorkers, nil, "0s kubectl create deployment web --image nginx --replicas 2")
+	assert.NotContains(t, fmt.Sprint(story.RunMetrics(run)), "has all its pods again")
+}

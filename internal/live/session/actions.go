@@ -215,9 +215,14 @@ func (r *InteractiveRun) startCommand(a Action) {
 	case terminal != nil && terminal.ReadLine != nil:
 		kept := &r.Actions[len(r.Actions)-1]
 		live.ReadLine = func() (string, bool) {
+			earlier := kept.Input
+			record := func(line string) {
+				kept.Input = earlier + line
+				typed.RecordInput(kept.Input)
+			}
+			record(ctrlC) // If ksim is killed while it waits for the user, a replay of the journal must not go on as after Ctrl-D.
 			line, more := terminal.ReadLine()
-			kept.Input += line
-			typed.RecordInput(kept.Input)
+			record(line)
 			return line, more
 		}
 	// Replay the recorded input and Ctrl-C, for example when a drill session is graded.

@@ -139,3 +139,11 @@ steps:
 	defer s.Close()
 	assert.Equal(t, 70*time.Second, replayOfSaved(t, s).Steps[0].T)
 }
+
+func TestASaveSaysThatItLeavesOutLaterNotes(t *testing.T) {
+	s := openSleepingScenario(t, time.Minute)
+	s.AddTimelineNote(30*time.Second, "a note")
+	assert.Empty(t, s.DescribePartialSave())
+	s.Rewind(10 * time.Second)
+	assert.Equal(t, " up to 0:10, without later notes", s.DescribePartialSave())
+}

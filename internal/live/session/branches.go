@@ -140,6 +140,9 @@ func (s *Session) Undo() (command string) {
 	return ""
 }
 
+// HasJustUndone reports whether there has been an Undo since the last command or rewind.
+func (s *Session) HasJustUndone() bool { return len(s.redoStack) > 0 }
+
 // Redo reverts the last Undo. It returns false if there has been no Undo since the last command.
 func (s *Session) Redo() bool {
 	undone := s.redoStack

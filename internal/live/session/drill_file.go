@@ -30,6 +30,9 @@ type DrillFile struct {
 	EarlierPath string
 	// KeepEmpty saves a session without commands to a new file, even if an earlier attempt has commands.
 	KeepEmpty bool
+	// AfterUndo tells Write that the learner has just undone a command. The session then replaces its unfinished file even if it is empty, so
+	// that the command is neither resumed nor graded.
+	AfterUndo bool
 
 	drill, student string
 	seed           uint64
@@ -59,6 +62,7 @@ func (s *Session) SaveDrill() string { return s.saveDrillSession(s.DrillProgress
 
 func (s *Session) saveDrillSession(typed *drill.SavedSession) string {
 	file := s.DrillFile()
+	file.AfterUndo = s.HasJustUndone()
 	s.AddMessage(file.Write(typed))
 	s.Drill.SavedPath = file.Path
 	s.Drill.CurrentDirError = file.CurrentDirError
@@ -296,11 +300,9 @@ func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
 	text, err := typed.Save()
 	must(err)
 	f.EarlierPath = ""
-	if typed.IsEmpty() {
+	replacesUndoneCommands := f.AfterUndo && f.Path != "" && f.saved.Unfinished != nil
+	if typed.IsEmpty() && !replacesUndoneCommands {
 		f.EarlierPath = f.attemptWithCommands()
-	}
-	if f.EarlierPath != "" && f.holdsUnfinishedCommands() { // They have been undone, and must not be resumed or graded.
-		f.remove()
 	}
 	if f.EarlierPath != "" && typed.Unfinished == nil {
 		return fmt.Sprintf("This session has no commands, so it is not saved. Your earlier one is still in %s.",
@@ -333,30 +335,16 @@ func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
 	return fmt.Sprintf("%sYour commands are saved in %s.", message, printable.ShellQuote(f.Path))
 }
 
-// holdsUnfinishedCommands reports whether the file exists, has commands, and may still be overwritten.
-func (f *DrillFile) holdsUnfinishedCommands() bool {
-	return f.Path != "" && f.saved.Unfinished != nil && !f.saved.IsEmpty()
-}
-
-// remove deletes the file, unless another process has changed it since the last write.
-func (f *DrillFile) remove() {
-	f.Close()
-	if f.checkUnchanged() == nil && os.Remove(f.Path) == nil {
-		f.Path, f.saved, f.text = "", nil, nil
-	}
-}
-
-// attemptWithCommands returns the file of the learner's latest session that is not empty, or "". This attempt counts only if it was
-// finished.
+// attemptWithCommands returns the file of the learner's latest session that is not empty, or "".
 func (f *DrillFile) attemptWithCommands() string {
-	if f.Path != "" && f.saved.Unfinished == nil && !f.saved.IsEmpty() {
+	if f.Path != "" && !f.saved.IsEmpty() {
 		return f.Path
 	}
 	if f.KeepEmpty {
 		return ""
 	}
 	for _, a := range f.attempts(".") {
-		if a.path != f.Path && f.isByLearner(a.session) && !a.session.IsEmpty() {
+		if f.isByLearner(a.session) && !a.session.IsEmpty() {
 			return a.path
 		}
 	}

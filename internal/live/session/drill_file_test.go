@@ -1,6 +1,7 @@
 package session
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/drill"
+	"ksim/sim/shell"
 )
 
 const journaledDrill = "ksim: 1\nname: small\ncluster: {topology: single, workers: 0}\nhints: [Look.]\n" +
@@ -209,10 +211,41 @@ func TestAnUndoneCommandIsNotResumedEvenIfItWasTheOnlyOne(t *testing.T) {
 
 		found, err := openJournaledDrill(t, journaledDrill).DrillFile().Resume()
 		require.NoError(t, err)
-		assert.True(t, found.Session == nil || found.Session.IsEmpty())
+		assert.True(t, found.Session.IsEmpty())
 		if hasEarlierAttempt {
 			assertFileHas(t, "small-session.yaml", finishedAttempt)
-			assert.NoFileExists(t, "small-session-2.yaml")
 		}
 	}
+}
+
+func TestDoneAfterARewindToTheStartKeepsTheCommands(t *testing.T) {
+	enterEmptyFolder(t)
+	s := openJournaledDrill(t, journaledDrill)
+	s.Advance(time.Second, neverStopCondition)
+	s.TypeCommand("hostname")
+	s.UpdateJournal()
+	before, err := os.ReadFile("small-session.yaml")
+	require.NoError(t, err)
+	s.Rewind(0)
+	s.UpdateJournal()
+	s.TypeCommand("done")
+	s.UpdateJournal()
+	assertFileHas(t, "small-session.yaml", string(before))
+}
+
+func TestACommandThatIsCutOffWhileItReadsDoesNotGoOnWhenItIsResumed(t *testing.T) {
+	enterEmptyFolder(t)
+	first := openJournaledDrill(t, journaledDrill)
+	var cutOff *drill.SavedSession
+	first.Terminal = &shell.LiveIO{Stdout: io.Discard, Stderr: io.Discard, ReadLine: func() (string, bool) {
+		cutOff = first.DrillProgress()
+		return "yes\n", true
+	}}
+	first.RunBlockingCommand(runner.RecordedCommand{Run: "touch file; read answer; rm file"}, nil)
+	assert.Equal(t, "yes\n", first.Actions[0].Input)
+
+	second := openJournaledDrill(t, journaledDrill)
+	second.ResumeDrill(cutOff)
+	second.RunBlockingCommand(runner.RecordedCommand{Run: "ls file"}, nil)
+	assert.Equal(t, "file\n", second.TakeOutput())
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"ksim/internal/host/files"
 	"ksim/internal/load"
 	"ksim/internal/report/printable"
 )
@@ -23,14 +24,15 @@ type dumpReference struct {
 // pipePlaceholder stands for an input that cannot be read again, such as a pipe, in a command that is shown to the user.
 const pipePlaceholder = "THE-PIPED-INPUT"
 
-// dumpReferences returns a reference to each dump or snapshot file, for a session that is saved in the given folder. The result does not
+// dumpReferences returns a reference to each dump or snapshot file, for a session that is saved in the given file. The result does not
 // change during a session.
-func (s *Session) dumpReferences(folder string) []dumpReference {
-	folder, _ = filepath.Abs(folder) // If Abs fails, all files are treated as being outside the folder.
-	if references, isKnown := s.dumpReferencesByFolder[folder]; isKnown {
+func (s *Session) dumpReferences(file string) []dumpReference {
+	if references, isKnown := s.dumpReferencesByFile[file]; isKnown {
 		return references
 	}
+	folder, _ := filepath.Abs(filepath.Dir(file)) // If Abs fails, all files are treated as being outside the folder.
 	var references []dumpReference
+	takenNames := []string{filepath.Base(file)}
 	for _, path := range s.Scenario.DumpAndSnapshotPaths() {
 		whole, _ := filepath.Abs(path)
 		name, err := filepath.Rel(folder, whole)
@@ -43,20 +45,21 @@ func (s *Session) dumpReferences(folder string) []dumpReference {
 			reference = dumpReference{name: filepath.Base(whole), copyFrom: path, isFolder: statErr == nil && info.IsDir()}
 		}
 		if reference.copyFrom != "" {
-			reference.name = unusedName(folder, reference, references)
+			reference.name = unusedName(folder, reference, takenNames)
 		}
 		references = append(references, reference)
+		takenNames = append(takenNames, reference.name)
 	}
-	if s.dumpReferencesByFolder == nil {
-		s.dumpReferencesByFolder = map[string][]dumpReference{}
+	if s.dumpReferencesByFile == nil {
+		s.dumpReferencesByFile = map[string][]dumpReference{}
 	}
-	s.dumpReferencesByFolder[folder] = references
+	s.dumpReferencesByFile[file] = references
 	return references
 }
 
 // unusedName returns a name under which a file can be copied into folder without replacing different content: its own, or one with a number,
 // such as cluster-2.yaml.
-func unusedName(folder string, file dumpReference, others []dumpReference) string {
+func unusedName(folder string, file dumpReference, takenNames []string) string {
 	stem, extensions, hasExtension := strings.Cut(file.name, ".")
 	if hasExtension {
 		extensions = "." + extensions
@@ -66,29 +69,24 @@ func unusedName(folder string, file dumpReference, others []dumpReference) strin
 		path := filepath.Join(folder, name)
 		_, err := os.Lstat(path)
 		isFree := err != nil || haveSameContent(path, file.copyFrom)
-		if isFree && !slices.ContainsFunc(others, func(other dumpReference) bool { return other.name == name }) {
+		if isFree && !slices.Contains(takenNames, name) {
 			return name
 		}
 		name = fmt.Sprintf("%s-%d%s", stem, number, extensions)
 	}
 }
 
-// haveSameContent reports whether two paths name regular files that can be read and are equal.
+// haveSameContent reports whether two files or folders can be read, and hold the same.
 func haveSameContent(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	if errA != nil || errB != nil || !infoA.Mode().IsRegular() || !infoB.Mode().IsRegular() || infoA.Size() != infoB.Size() {
-		return false
-	}
-	textA, errA := os.ReadFile(a)
-	textB, errB := os.ReadFile(b)
+	textA, errA := files.Read(a, files.SizeLimit())
+	textB, errB := files.Read(b, files.SizeLimit())
 	return errA == nil && errB == nil && bytes.Equal(textA, textB)
 }
 
 // dumpNames returns the names by which a session that is saved in file refers to its dump and snapshot files.
 func (s *Session) dumpNames(file string) []string {
 	var names []string
-	for _, reference := range s.dumpReferences(filepath.Dir(file)) {
+	for _, reference := range s.dumpReferences(file) {
 		names = append(names, filepath.ToSlash(reference.name))
 	}
 	return names
@@ -99,7 +97,7 @@ func (s *Session) dumpNames(file string) []string {
 func (s *Session) commandOnScenarioFile(subcommand, file string) string {
 	var commands []string
 	folder := filepath.Dir(file)
-	for _, reference := range s.dumpReferences(folder) {
+	for _, reference := range s.dumpReferences(file) {
 		if reference.copyFrom == "" {
 			continue
 		}
@@ -109,5 +107,5 @@ func (s *Session) commandOnScenarioFile(subcommand, file string) string {
 		}
 		commands = append(commands, program+" "+printable.ShellQuote(from)+" "+printable.ShellQuote(filepath.Join(folder, reference.name)))
 	}
-	return strings.Join(append(commands, "ksim "+subcommand+" "+load.PathAsShellArg(file)), " && ")
+	return strings.Join(append(commands, "ksim "+subcommand+" "+PathAsShellArg(file)), " && ")
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ksim/internal/load"
+	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/teach/incident"
 )
@@ -29,6 +30,14 @@ type ParsedLink struct {
 func ScenarioNameInLink(link string) string {
 	name, _, _ := splitSessionLink(link)
 	return name
+}
+
+// PathAsShellArg returns a path as a shell argument that ksim cannot mistake for a flag or a built-in scenario.
+func PathAsShellArg(path string) string {
+	if strings.HasPrefix(path, "-") || slices.Contains(scenario.Builtins(), path) {
+		path = "./" + path
+	}
+	return printable.ShellQuote(path)
 }
 
 // splitSessionLink returns the scenario name of a link, its time with the leading @, and its settings, which are still escaped.

@@ -150,9 +150,6 @@ func IsRewritableFile(path string) bool {
 	return path != "" && (err != nil || info.Mode().IsRegular())
 }
 
-// IsSavedSession reports whether text is that of a session that ksim has saved.
-func IsSavedSession(text []byte) bool { return bytes.Contains(text, []byte("\nsavedBy:")) }
-
 // IsSavedSessionWithInput reports whether a file is a saved session with commands or with requests of real clients.
 func IsSavedSessionWithInput(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
@@ -160,5 +157,5 @@ func IsSavedSessionWithInput(path string) bool {
 	}
 	text, _ := files.Read(path, source.MaxFileBytes) // An unreadable file does not count as a saved session.
 	has := func(key string) bool { return bytes.Contains(text, []byte("\n"+key+":")) }
-	return IsSavedSession(text) && (has("steps") || has("clients") || has("typed") || has("drills"))
+	return scenario.IsSavedSession(text) && (has("steps") || has("clients") || has("typed") || has("drills"))
 }

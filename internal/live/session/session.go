@@ -69,21 +69,21 @@ type Session struct {
 	Scenario *scenario.Scenario // the scenario with its seed-dependent parameters resolved
 	// RepairAdvice is the command that repairs the current problem. It is nil if the cluster is healthy, no candidate repair helps, or the
 	// candidates are still being simulated.
-	RepairAdvice           *RepairAdvice
-	CurrentBranch          *Branch // the active branch
-	ClockRunning           bool    // the clock is running, so RepairAdvice may be a few seconds old
-	options                Options
-	baselineDiff           *story.BaselineDiff        // comparison with the unmodified scenario, cached by DifferencesFromBaseline
-	savedAs                string                     // the file that the session was last saved to; "" if there is none
-	overwrittenPath        string                     // the file that SaveOverwriting has written last; "" if there is none
-	dumpReferencesByFolder map[string][]dumpReference // cached by dumpReferences
-	otherBranches          []*Branch                  // the inactive branches, in the order in which the user left them
-	redoStack              []*Branch                  // the redo stack: Redo returns to the end of the last branch in it
-	standbyRun             *InteractiveRun            // a run paused near the time of the next likely action; nil if there is none
-	forecastRun            *InteractiveRun            // a run ahead of the current time that shows what happens if the user does nothing
-	forecastState          forecastState
-	shownNotices           map[string]bool // the notices that TakeNotices has returned, keyed by Notice.What
-	adviceComputedAt       time.Duration   // when RepairAdvice was computed; -1 if it has not been computed since the user's last action
+	RepairAdvice         *RepairAdvice
+	CurrentBranch        *Branch // the active branch
+	ClockRunning         bool    // the clock is running, so RepairAdvice may be a few seconds old
+	options              Options
+	baselineDiff         *story.BaselineDiff        // comparison with the unmodified scenario, cached by DifferencesFromBaseline
+	savedAs              string                     // the file that the session was last saved to; "" if there is none
+	overwrittenPath      string                     // the file that SaveOverwriting has written last; "" if there is none
+	dumpReferencesByFile map[string][]dumpReference // cached by dumpReferences
+	otherBranches        []*Branch                  // the inactive branches, in the order in which the user left them
+	redoStack            []*Branch                  // the redo stack: Redo returns to the end of the last branch in it
+	standbyRun           *InteractiveRun            // a run paused near the time of the next likely action; nil if there is none
+	forecastRun          *InteractiveRun            // a run ahead of the current time that shows what happens if the user does nothing
+	forecastState        forecastState
+	shownNotices         map[string]bool // the notices that TakeNotices has returned, keyed by Notice.What
+	adviceComputedAt     time.Duration   // when RepairAdvice was computed; -1 if it has not been computed since the user's last action
 
 	journal                *journal   // nil unless KeepJournal was called
 	drillFile              *DrillFile // cached by DrillFile

@@ -111,6 +111,16 @@ func TestTimeZeroAfterAllEventsAddsNote(t *testing.T) {
 	assert.Empty(t, mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, lost).Notes)
 }
 
+func TestAStartAfterALoggedStepIsRefused(t *testing.T) {
+	expected, err := ReadTimeline("x.yaml", []byte("timeline: 1\nsteps:\n  - {id: fault 1}\n"+
+		"  - {id: fault 2, at: 1m, expect: [{event: NodeNotReady, of: node/worker-1, in: 47s, tolerance: 8s}]}\n"))
+	require.NoError(t, err)
+	seen := NewObservation()
+	require.NoError(t, seen.Read("log", []byte(timestampAt(0)+" fault 1\n"+timestampAt(60)+" fault 2\n")))
+	_, err = Verify(expected, seen, VerifyOptions{Start: baseTime.Add(time.Hour)})
+	assert.ErrorContains(t, err, `--start: log has the step "fault 2" at 2026-03-14T09:01:00Z, which is before time zero`)
+}
+
 func TestReadAcceptsAllEventFormats(t *testing.T) {
 	lost := eventJSON(50, "NodeNotReady", "Node/worker-1")
 	for _, text := range []string{

@@ -139,8 +139,8 @@ func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 	if len(names) == 0 {
 		return nil
 	}
-	return []string{"containers of " + listFirstNames(names) + " exited before 0:00; a large cluster starts more slowly and updates " +
-		"its Services late, so create pods in a step if their timing matters"}
+	return []string{"containers of " + listFirstNames(names) + " exited before 0:00; a large cluster starts with different timing, " +
+		"so create pods in a step if their timing matters"}
 }
 
 // manifestJobsWithEndedPods returns the names of the manifests' Jobs that have had a pod end. That pod may be gone, because a Job deletes

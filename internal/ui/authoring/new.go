@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"ksim/internal/host/files"
-	"ksim/internal/load"
+	"ksim/internal/live/session"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
 	"ksim/internal/ui/cli"
@@ -44,7 +44,7 @@ func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 	}
 	data, _ := templates.ReadFile("templates/" + template + ".yaml") // reading an embedded file cannot fail
 	textFor := func(file string) string {
-		return strings.NewReplacer(template+".yaml", load.PathAsShellArg(file), template, quoteYAMLIfNeeded(name)).Replace(string(data))
+		return strings.NewReplacer(template+".yaml", session.PathAsShellArg(file), template, quoteYAMLIfNeeded(name)).Replace(string(data))
 	}
 	if path == "-" {
 		fmt.Fprint(cli.RawWriter(s.Out, s.OutIsTerminal), textFor(name+".yaml"))
@@ -58,7 +58,7 @@ func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 	}
-	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, load.PathAsShellArg(path))
+	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, session.PathAsShellArg(path))
 	return nil
 }
 

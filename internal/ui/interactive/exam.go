@@ -209,6 +209,7 @@ func (at *examAttempt) runDrillAtTerminal(i int) error {
 		printTask(at.interactiveStreams, f)
 		f.KeepJournal(func() {
 			at.record(f)
+			at.file.AfterUndo = f.HasJustUndone()
 			f.AddMessage(at.save(isLast && f.PromptClosed()))
 		})
 		if err := runAtTerminal(at.interactiveStreams, f, drillChanged); err != nil {

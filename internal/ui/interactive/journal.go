@@ -146,7 +146,11 @@ func (j *scenarioJournal) close() {
 	file := j.file.Close(j.endedAbnormally)
 	printMessages(j.streams, j.session)
 	if file != "" && (j.savePath == "" || j.saveFailed) {
-		j.streams.PrintNote("This session is kept for %d days. To replay it:  %s", session.JournalRetentionDays, j.session.ReplayCommand(file))
+		what := "This session"
+		if len(j.session.Actions) == 0 {
+			what = "What you have undone"
+		}
+		j.streams.PrintNote("%s is kept for %d days. To replay it:  %s", what, session.JournalRetentionDays, j.session.ReplayCommand(file))
 	}
 }
 

@@ -42,7 +42,7 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 	if err := o.SaveFile.CheckSafeToWrite([]cli.ScenarioInput{in}); err != nil {
 		return nil, nil, err
 	}
-	if err := cmp.Or(o.SaveFile.CheckStdin(s), o.SaveFile.CheckReplacesNoYAML(session.IsSavedSession)); err != nil {
+	if err := cmp.Or(o.SaveFile.CheckStdin(s), o.SaveFile.CheckReplacesNoYAML(scenario.IsSavedSession)); err != nil {
 		return nil, nil, err
 	}
 	s.WarnAboutOmittedObjects(in.Scenario)

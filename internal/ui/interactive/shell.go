@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"ksim/internal/live/session"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/prompt"
 )
@@ -114,7 +114,7 @@ func (o *ShellOptions) checkFiles(s *cli.Streams, in cli.ScenarioInput) error {
 			return err
 		}
 	}
-	if err := cmp.Or(o.SaveFile.CheckReplacesNoYAML(session.IsSavedSession), o.Transcript.CheckReplacesNoYAML(nil)); err != nil {
+	if err := cmp.Or(o.SaveFile.CheckReplacesNoYAML(scenario.IsSavedSession), o.Transcript.CheckReplacesNoYAML(nil)); err != nil {
 		return err
 	}
 	if o.SaveFile.IsSameAs(o.Transcript) {

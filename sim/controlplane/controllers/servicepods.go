@@ -109,8 +109,8 @@ func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 		}
 		key := api.KeyOf(service)
 		settlingDelay := controlplane.SettlingOf(sp.kernel).BatchPeriod()
-		if service.Spec.PublishNotReadyAddresses { // Starting pods find each other through such a Service.
-			settlingDelay = 0
+		if service.Spec.PublishNotReadyAddresses && cmp.Or(pod, old).Spec.Subdomain == service.Name {
+			settlingDelay = min(settlingDelay, time.Second) // The pod's peers may have to find it by its name before they can start.
 		}
 		for _, q := range sp.queues {
 			if state := q.syncStateByService[key]; state != nil {
