@@ -343,7 +343,7 @@ func TestAShellWhoseCommandsWereAllUndoneEndsCleanly(t *testing.T) {
 	k.run("echo forgotten > note")
 	k.run("undo")
 	k.press("\x04")
-	k.waitFor("What you have undone is kept for 30 days")
+	k.waitFor("The last command that you undid is kept for 30 days")
 
 	assert.NotContains(t, startOnTerminal(t, "shell", "../small.yaml").waitFor(promptEnd), "cut off")
 }

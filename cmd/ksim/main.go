@@ -5,10 +5,12 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
@@ -47,6 +49,9 @@ func Main(args []string, s *cli.Streams) (status int) {
 	s.Interrupts.Watch(func() { s.Abort(cli.ErrInterrupted) })
 	root := newRootCommand(s, args)
 	err := root.Execute()
+	if s.Stdout != nil && errors.Is(s.Stdout.Err, syscall.EPIPE) && err == nil { // The command has ignored SIGPIPE to finish its files.
+		return cli.ExitBrokenPipe
+	}
 	if s.Stdout != nil && s.Stdout.Err != nil {
 		s.PrintNote("ksim: the output is incomplete: %s", files.ErrorTextWithoutPath(s.Stdout.Err))
 		return cli.ExitInternal

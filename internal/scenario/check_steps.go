@@ -91,7 +91,7 @@ func (c *validator) checkStep(s *Step, last *time.Duration) {
 	c.rejectExcessiveDuration("timeout", s.Timeout)
 	c.rejectExcessiveDuration("interrupt", s.InterruptAfter)
 	if s.IsInterruptedWhileReading() && s.InterruptAfter == nil && !s.Background {
-		c.warn(&s.Input, 0, "input: ends with Ctrl-C, but the step has no interrupt:, so it waits forever")
+		c.warn(&s.Input, 0, "input: ends with Ctrl-C, but the step has no interrupt:, so a command that reads it waits forever")
 	}
 	c.checkMachineName(&s.Machine, "on")
 	if c.isEmptyText(&s.Machine) {

@@ -209,4 +209,8 @@ func TestAPodWithAnInitContainerWaitsForAVolumeOnlyUntilItIsMounted(t *testing.T
 func TestAWorkloadThatTheFirstStepCreatesHasNotRecovered(t *testing.T) {
 	run := simulatedRun(t, "duration: 30s\ncluster: "+threeWorkers, nil, "0s kubectl create deployment web --image nginx --replicas 2")
 	assert.NotContains(t, fmt.Sprint(story.RunMetrics(run)), "has all its pods again")
+
+	run = simulatedRun(t, "duration: 30s\ncluster: "+threeWorkers, nil, "0s kubectl create deployment web --image nginx --replicas 2",
+		"3s kubectl delete pods --all --wait=false")
+	assert.Contains(t, fmt.Sprint(story.RunMetrics(run)), "has all its pods again", "a loss soon after the creation counts")
 }

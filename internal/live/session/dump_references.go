@@ -45,7 +45,7 @@ func (s *Session) dumpReferences(file string) []dumpReference {
 			reference = dumpReference{name: filepath.Base(whole), copyFrom: path, isFolder: statErr == nil && info.IsDir()}
 		}
 		if reference.copyFrom != "" {
-			reference.name = unusedName(folder, reference, takenNames)
+			reference = withUnusedName(folder, reference, takenNames)
 		}
 		references = append(references, reference)
 		takenNames = append(takenNames, reference.name)
@@ -57,27 +57,28 @@ func (s *Session) dumpReferences(file string) []dumpReference {
 	return references
 }
 
-// unusedName returns a name under which a file can be copied into folder without replacing different content: its own, or one with a number,
-// such as cluster-2.yaml.
-func unusedName(folder string, file dumpReference, takenNames []string) string {
+// withUnusedName gives a file a name under which it can be copied into folder without replacing anything: its own, or one with a number,
+// such as cluster-2.yaml. If the folder already has the same objects under such a name, the result needs no copy.
+func withUnusedName(folder string, file dumpReference, takenNames []string) dumpReference {
 	stem, extensions, hasExtension := strings.Cut(file.name, ".")
 	if hasExtension {
 		extensions = "." + extensions
 	}
-	name := file.name
 	for number := 2; ; number++ {
-		path := filepath.Join(folder, name)
-		_, err := os.Lstat(path)
-		isFree := err != nil || haveSameContent(path, file.copyFrom)
-		if isFree && !slices.Contains(takenNames, name) {
-			return name
+		if path := filepath.Join(folder, file.name); !slices.Contains(takenNames, file.name) {
+			if _, err := os.Lstat(path); err != nil {
+				return file
+			}
+			if haveSameObjects(path, file.copyFrom) {
+				return dumpReference{name: file.name}
+			}
 		}
-		name = fmt.Sprintf("%s-%d%s", stem, number, extensions)
+		file.name = fmt.Sprintf("%s-%d%s", stem, number, extensions)
 	}
 }
 
-// haveSameContent reports whether two files or folders can be read, and hold the same.
-func haveSameContent(a, b string) bool {
+// haveSameObjects reports whether ksim reads the same from two files or folders.
+func haveSameObjects(a, b string) bool {
 	textA, errA := files.Read(a, files.SizeLimit())
 	textB, errB := files.Read(b, files.SizeLimit())
 	return errA == nil && errB == nil && bytes.Equal(textA, textB)

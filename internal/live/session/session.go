@@ -403,13 +403,13 @@ func (s *Session) DifferencesFromBaseline() []story.Line {
 // quotedWordPattern matches a word in double or single quotes.
 var quotedWordPattern = regexp.MustCompile(`^(?:"([^"]+)"|'([^']+)')$`)
 
+// Unquote removes the double or single quotes around a file name. Any other text is returned as it is.
+func Unquote(text string) string { return quotedWordPattern.ReplaceAllString(text, "$1$2") }
+
 // SaveAs saves the session to a new file, or overwrites the file it was last saved to. The path may be in quotes, and an empty one means
 // that last file. SaveAs returns the command that replays the session.
 func (s *Session) SaveAs(path string) (replay string, err error) {
-	if quoted := quotedWordPattern.FindStringSubmatch(path); quoted != nil {
-		path = quoted[1] + quoted[2]
-	}
-	path = cmp.Or(path, s.savedAs, "session.yaml")
+	path = cmp.Or(Unquote(path), s.savedAs, "session.yaml")
 	if rest, ok := strings.CutPrefix(path, "~/"); ok {
 		home, _ := os.UserHomeDir()
 		path = filepath.Join(home, rest)

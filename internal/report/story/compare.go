@@ -313,22 +313,25 @@ func (s *StateIndex) podShortagePeriods(w *Workload) []Period {
 	if w.Wanted == 0 {
 		return nil
 	}
+	isScaleUp := func(at sim.Time) bool { return s.desiredPodsAt(w, at) > s.desiredPodsAt(w, at-1) }
 	all := []Period{{To: NeverTime}}
+	hasLostPod := map[time.Duration]bool{0: !isScaleUp(s.run.Start)} // by the start of the period
 	for _, supply := range s.podSupplyChanges(w) {
 		t := supply.at.Sub(s.run.Start)
 		last := &all[len(all)-1]
 		switch {
 		case supply.isComplete:
 			last.To = min(last.To, t)
+		case last.To == NeverTime: // The shortage goes on.
 		case last.To > 0 && t-last.To <= moment:
 			last.To = NeverTime
+			hasLostPod[last.From] = hasLostPod[last.From] || !isScaleUp(supply.at)
 		default:
 			all = append(all, Period{From: t, To: NeverTime})
+			hasLostPod[t] = !isScaleUp(supply.at)
 		}
 	}
 	return slices.DeleteFunc(all, func(p Period) bool {
-		from := s.run.Start.Add(p.From)
-		isPromptScaleUp := s.desiredPodsAt(w, from) > s.desiredPodsAt(w, from-1) && p.To-p.From <= podReplacementGracePeriod
-		return p.To == 0 || isPromptScaleUp
+		return p.To == 0 || !hasLostPod[p.From] && p.To-p.From <= podReplacementGracePeriod
 	})
 }

@@ -201,7 +201,7 @@ func (s *submission) addReviewNotes(exam *cli.ExamFile) {
 // loadDrillOrExam loads what is graded. An exam is also returned as a scenario with one grade entry for each of its drills.
 // For a single drill, the exam is nil.
 func loadDrillOrExam(s *cli.Streams, word string) (*scenario.Scenario, *cli.ExamFile, error) {
-	if load.IsPipe(cli.ScenarioNameInArg(word)) {
+	if name := cli.ScenarioNameInArg(word); load.IsPipe(name) || name == load.StdinName {
 		return nil, nil, fmt.Errorf("%s: the drill or exam is read again for each student; want an ordinary file, not a pipe", word)
 	}
 	exam, err := cli.LoadExam(word, false)

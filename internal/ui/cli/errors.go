@@ -14,6 +14,7 @@ const (
 	ExitUsage       = 2   // invalid usage or input; nothing was run
 	ExitInternal    = 3   // ksim itself failed
 	ExitInterrupted = 130 // 128 + SIGINT, as in a shell
+	ExitBrokenPipe  = 141 // 128 + SIGPIPE
 	ExitTerminated  = 143 // 128 + SIGTERM
 )
 

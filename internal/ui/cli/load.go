@@ -547,6 +547,6 @@ func ReadRootCauseFile(word string) (file scenario.Source, isCause bool) {
 	if !IsFileArg(word) {
 		return scenario.Source{}, false
 	}
-	file, err := ReadFile(word, "a cause")
+	file, err := FindScenario(word) // Unlike ReadFile, this keeps the content of a pipe for later calls.
 	return file, err == nil && incident.IsCause(file.Data)
 }

@@ -148,7 +148,7 @@ func (j *scenarioJournal) close() {
 	if file != "" && (j.savePath == "" || j.saveFailed) {
 		what := "This session"
 		if len(j.session.Actions) == 0 {
-			what = "What you have undone"
+			what = "The last command that you undid"
 		}
 		j.streams.PrintNote("%s is kept for %d days. To replay it:  %s", what, session.JournalRetentionDays, j.session.ReplayCommand(file))
 	}

@@ -343,8 +343,7 @@ func (p *Prompt) runBuiltin(command string) bool {
 
 func (p *Prompt) runSaveCommand(args []string) (string, error) {
 	path := strings.Join(args, " ")
-	isQuoted := strings.HasPrefix(path, `"`) || strings.HasPrefix(path, "'")
-	if len(args) != 1 && !isQuoted || strings.HasPrefix(path, "-") {
+	if len(args) != 1 && session.Unquote(path) == path || strings.HasPrefix(path, "-") {
 		return "", errUsage
 	}
 	if p.userInput == nil {
