@@ -127,8 +127,7 @@ func (s keepalivedScriptRunner) Run(proc *sim.Proc, args []string) int {
 // anything, such as a file.
 func (s keepalivedScriptRunner) HasStableResult(command string) bool {
 	disk := s.machine.Disk()
-	text, _ := disk.ReadFile(command) // if the command is not a file, the comparison below fails
-	return disk.IsExecutable(command) && string(text) == s.cluster.keepalivedCheckScript()
+	return disk.IsExecutable(command) && disk.ReadText(command) == s.cluster.keepalivedCheckScript()
 }
 
 // installKubeVIP writes the static pod manifest of kube-vip.

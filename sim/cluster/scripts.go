@@ -63,8 +63,8 @@ func (c *Cluster) shellProgram(h *host, command string) systemd.Program {
 			name, value, _ := strings.Cut(variable, "=")
 			env.ExportVar(name, value)
 		}
-		text, _ := h.machine.Disk().ReadFile(command) // empty unless the command is a script
-		env.MarkIfLearnerScript(command+" "+program.JoinArgs(argv)+"\n"+string(text), program.OriginLearnerOnMachine)
+		text := h.machine.Disk().ReadText(command) // empty unless the command is a script
+		env.MarkIfLearnerScript(command+" "+program.JoinArgs(argv)+"\n"+text, program.OriginLearnerOnMachine)
 		output := h.systemdManager.Output(p)
 		// This event becomes the trace cause of the script's commands, so that they do not look like commands typed by a user.
 		started := p.Scope().Emit(sim.Event{Level: sim.LevelDetail, Component: "systemd", Reason: "ScriptStarted",

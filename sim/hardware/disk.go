@@ -231,7 +231,7 @@ func (d *Disk) Read(path string) (FileContent, error) {
 	return nil, ErrNotExist
 }
 
-// ReadFile returns the bytes of an ordinary file, or ErrNotExist.
+// ReadFile returns the bytes of an ordinary file, or ErrNotExist. A binary file (see IsBinary) is read as empty, with a notice.
 func (d *Disk) ReadFile(path string) ([]byte, error) {
 	content, err := d.Read(path)
 	if err != nil {
@@ -242,6 +242,9 @@ func (d *Disk) ReadFile(path string) ([]byte, error) {
 			d.machine.ReportUnmodeled("only the first 4 MiB of "+path+" were read", "a real program reads all of it")
 		}
 		return large.Text(d.machine.datacenter.kernel, 0, MaxExpandedExtentBytes), nil
+	}
+	if IsBinary(content) {
+		d.machine.ReportUnmodeled("the binary file "+path+" was read as if it were empty", "a real program reads its bytes")
 	}
 	b, _ := FileBytesOf(content)
 	return b, nil

@@ -1,6 +1,9 @@
 package hardware
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // OpaqueContent is the content of a binary file, such as an etcd database, whose bytes are not simulated. Its methods model the
 // effect of truncating or overwriting the file.
@@ -35,6 +38,12 @@ const recordSize = 500
 
 // Size implements FileContent.
 func (c *LogCopy) Size() int64 { return c.size }
+
+// Fingerprint returns the text that stands for the log in checksums. Records are only ever appended, so they are counted, not compared.
+func (c *LogCopy) Fingerprint() string {
+	isDamaged := len(c.records) > 0 && c.records[len(c.records)-1] == DamagedRecord{}
+	return fmt.Sprint("log ", len(c.records), c.size, isDamaged)
+}
 
 // Truncated implements OpaqueContent.
 func (c *LogCopy) Truncated(size int64) FileContent {

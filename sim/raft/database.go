@@ -81,6 +81,12 @@ func (d *Database) Hash() uint32 {
 	return crc32.Update(hash, crc32.IEEETable, []byte(d.version))
 }
 
+// Fingerprint returns the text that stands for the file in checksums and comparisons.
+func (d *Database) Fingerprint() string {
+	return fmt.Sprint("etcd database ", d.Hash(), d.Revision(), d.store.CompactRevision(), d.index, d.term, d.membership.id, d.Size(),
+		d.panicOnOpen)
+}
+
 // ErrKeyHasLease is the error with which etcdutl hashkv panics if a key in the file has a lease (storage/mvcc/kvstore.go
 // restore, v3.6).
 var ErrKeyHasLease = errors.New("no lessor to attach lease")

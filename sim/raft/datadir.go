@@ -166,7 +166,10 @@ func (s *Server) openWAL() (*writeAheadLog, error) {
 		return wal, wal.open()
 	}
 	const lengthFieldSize = 8
-	content, _ := disk.ReadFile(file) // nil for a file that is not text
+	var content []byte
+	if stored, _ := disk.Read(file); !hardware.IsBinary(stored) {
+		content, _ = disk.ReadFile(file) // cannot fail: the file exists
+	}
 	isZeros := len(content) > 0 && strings.Trim(string(content[:min(len(content), lengthFieldSize)]), "\x00") == ""
 	switch size := disk.Size(file); {
 	case size == 0 || isZeros:

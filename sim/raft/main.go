@@ -463,6 +463,7 @@ func (s *Server) publishMemberAttributes() {
 		if s.rpcServer.memberPublished {
 			return
 		}
+		s.reportIfDataDiffersFromPeers()
 		s.log.info("embed/serve.go:139", "ready to serve client requests")
 		s.rpcServer.open()
 		// the cause is the election if the member waited for one, and otherwise its own start

@@ -53,6 +53,9 @@ func parseInitialCluster(list string) (map[string][]string, error) {
 		if !strings.HasPrefix(url, "http://") && !strings.HasPrefix(url, "https://") {
 			return nil, fmt.Errorf("URL scheme must be http, https, unix, or unixs: %s", url)
 		}
+		if err := checkURLs(url); err != nil {
+			return nil, err
+		}
 		urls[name] = append(urls[name], url)
 	}
 	return urls, nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"path"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -45,6 +46,9 @@ type Restorer struct {
 //
 // Models etcdutl snapshot restore (etcdutl/snapshot/v3_snapshot.go, v3.6).
 func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restorer, error) {
+	if err := checkURLs(strings.Join(c.AdvertisePeerURLs, ",")); err != nil {
+		return nil, err
+	}
 	initial, err := parseInitialCluster(c.InitialCluster)
 	if err != nil {
 		return nil, err
@@ -60,7 +64,8 @@ func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restorer, error) {
 	switch err := s.verifyInitialCluster(c.Machine, initial); {
 	case err != nil:
 		return nil, err
-	case len(disk.DirEntries(s.config.DataDir)) > 0 || disk.HasLog(s.config.walPath()):
+	case len(disk.DirEntries(s.config.DataDir)) > 0 || disk.HasLog(s.config.walPath()),
+		disk.Exists(s.config.DataDir) && !disk.IsDir(s.config.DataDir):
 		return nil, fmt.Errorf("data-dir %q not empty or could not be read", c.DataDir)
 	case c.WALDir != "" && disk.Exists(s.config.WALDir):
 		return nil, fmt.Errorf("wal-dir %q exists", c.WALDir)
@@ -77,6 +82,12 @@ func CheckInitialCluster(m *hardware.Machine, name, initialCluster string, peerU
 	}
 	s := &Server{config: &Config{Name: name, InitialCluster: initialCluster, AdvertisePeerURLs: peerURLs, NewCluster: true}}
 	return s.verifyInitialCluster(m, initial)
+}
+
+// CopyFile copies a snapshot file into the data directory. etcdutl does that before it looks at the content, so a restore that fails
+// afterward leaves a data directory that is not empty (copyAndVerifyDB in v3_snapshot.go).
+func (r *Restorer) CopyFile(content hardware.FileContent) error {
+	return r.disk.Write(r.target.dbPath(), content)
 }
 
 // Run writes a data directory from a saved snapshot, with all keys and revisions, a new membership and new IDs. It
@@ -96,6 +107,9 @@ func (r *Restorer) Run(file *Database) error {
 	}
 	for _, m := range r.cluster.members {
 		m.ClientURLs = nil
+	}
+	if m := r.config.Machine; m != nil {
+		*hasRestoredSnapshot(m.Datacenter().Kernel()) = true
 	}
 	db := file.restoredForNewCluster(r.cluster, r.config.BumpRevision, r.config.MarkCompacted)
 	return writeDataDir(r.disk, r.target, walSnapshot{state: db, restored: true}, r.cluster.byName(r.config.Name).ID)

@@ -189,8 +189,7 @@ func (c *Container) isScript(name string) bool {
 		return false
 	}
 	c.unpackImageFiles()
-	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(name)) // a missing file is not a script
-	first, _, _ := strings.Cut(string(text), "\n")
+	first, _, _ := strings.Cut(c.runtime.machine.Disk().ReadText(c.hostPath(name)), "\n")
 	return strings.HasPrefix(first, "#!") && slices.ContainsFunc(strings.Fields(first), isShell)
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/raft"
+	"ksim/sim/userland/program"
 )
 
 // Models etcdutl (go.etcd.io/etcd/etcdutl/v3: etcdutl/*_command.go, snapshot/v3_snapshot.go, v3.6). Leaves out:
@@ -76,6 +77,7 @@ The items in the lists are hash, revision, total keys, total size.
 		if len(args) != 1 {
 			return exitErrorf(exitBadArgs, "snapshot status requires exactly one argument")
 		}
+		c.waitForFileLock(args[0])
 		db, err := c.openDatabase(args[0], "stat")
 		if err != nil {
 			return err
@@ -164,6 +166,9 @@ func (c *invocation) restoreCommand() *command {
 		if r.MarkCompacted != (r.BumpRevision > 0) {
 			return exitErrorf(exitBadArgs, "--mark-compacted required if --revision-bump > 0")
 		}
+		if r.BumpRevision > maxRevisionBump {
+			return sim.Refusalf("a --bump-revision above %d is not modelled by ksim", int64(maxRevisionBump))
+		}
 		if r.DataDir == "" {
 			r.DataDir = r.Name + ".etcd"
 		}
@@ -202,18 +207,11 @@ func (c *invocation) restore(name string, config raft.RestoreConfig) error {
 	where := fmt.Sprintf(`{"path": %q, "wal-dir": %q, "data-dir": %q, "snap-dir": %q, "initial-memory-map-size": %d}`,
 		name, wal, config.DataDir, config.DataDir+"/member/snap", defaultMmapSize)
 	c.logInfo(c.logCallerLocation("snapshot/v3_snapshot.go", 305, 265), "restoring snapshot", where)
-	file, err := c.openDatabase(name, "open")
-	if file != nil { // ignore an unreadable database for now, because etcdutl checks the hash before it reads any page
-		err = nil
-	}
-	if size := c.Env.Machine.Disk().Size(c.Env.PathOnMachine(name)); err != nil && size > 0 && size%512 != sha256.Size &&
-		!config.SkipHashCheck { // a snapshot consists of whole pages followed by a hash
-		return raft.ErrNoHash
-	}
+	file, err := c.writeDataDirectory(r, name, config)
 	if err != nil {
-		return err
-	}
-	if err := r.Run(file); err != nil {
+		if content, readErr := c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name)); readErr == nil && content.Size() >= sha256.Size {
+			_ = r.CopyFile(content) // the first error is reported, also on a full disk
+		}
 		return err
 	}
 	if c.etcdMinorVersion < 5 && file.Version() >= "3.6" {
@@ -247,6 +245,23 @@ func (c *invocation) restore(name string, config raft.RestoreConfig) error {
 	c.logInfo(c.logCallerLocation("snapshot/v3_snapshot.go", 333, 293), "restored snapshot", where)
 	return nil
 }
+
+// writeDataDirectory checks the named snapshot file and restores it. It returns the file's content.
+func (c *invocation) writeDataDirectory(r *raft.Restorer, name string, config raft.RestoreConfig) (*raft.Database, error) {
+	file, err := c.openDatabase(name, "open")
+	// A snapshot consists of whole pages followed by a hash.
+	size := c.Env.Machine.Disk().Size(c.Env.PathOnMachine(name))
+	switch {
+	case file == nil && size > 0 && size%512 != sha256.Size && !config.SkipHashCheck:
+		return nil, raft.ErrNoHash
+	case file == nil: // If the file is a database, the error can wait, because etcdutl checks the hash before it reads any page.
+		return nil, err
+	}
+	return file, r.Run(file)
+}
+
+// maxRevisionBump limits --bump-revision, so that revisions cannot overflow an int64.
+const maxRevisionBump = 1 << 60
 
 // restoreBytesPerSecond is the rate at which a restore copies and hashes data, in bytes per second. An estimate for an ordinary
 // disk; not measured.
@@ -315,6 +330,7 @@ func (c *invocation) hashKVCommand() *command {
 		Args: exactlyOneArg}
 	revision := cmd.Flags().Int64("rev", 0, "maximum revision to hash (default: latest revision)")
 	cmd.Run = c.wrapCobraRun(func(_ *command, args []string) error {
+		c.waitForFileLock(args[0])
 		db, err := c.openDatabase(args[0], "stat")
 		if err != nil {
 			return err
@@ -414,6 +430,18 @@ func (c *invocation) defragFile(dir string) error {
 		`"took": %q}`, file, size-db.SizeWithoutHash(), size, humanize.Bytes(uint64(size)), inUse-db.SizeInUse(), inUse,
 		humanize.Bytes(uint64(inUse)), c.proc.Now().Sub(began)))
 	return nil
+}
+
+// waitForFileLock blocks while a running member has the named database open. bbolt waits for its lock without a timeout or a message.
+func (c *invocation) waitForFileLock(name string) {
+	isLocked := func() bool { return raft.DatabaseInUse(c.Env.Machine, c.Env.PathOnMachine(name)) }
+	if isLocked() {
+		c.PrintAdvice(program.Advice{Reason: "a running etcd has locked " + name + ", so this command waits until etcd stops; " +
+			"use a file from etcdctl snapshot save instead"})
+	}
+	for isLocked() {
+		c.proc.Sleep(lockRetryInterval)
+	}
 }
 
 // lockRetryInterval is the delay between bbolt's attempts to lock a file (flockRetryTimeout in bbolt/bolt_unix.go).

@@ -165,6 +165,10 @@ func (c *invocation) syncFile(file string) {
 // openDatabase reads a database file. verb ("open" or "stat") is the operation named in the error for a missing file.
 func (c *invocation) openDatabase(name, verb string) (*raft.Database, error) {
 	content, err := c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name))
+	if c.Env.IsDir(c.Env.PathOnMachine(name)) {
+		failedCall := map[string]string{"stat": "open", "open": "read"}[verb] // the call after verb; checked with etcdctl 3.4.16
+		return nil, fmt.Errorf("%s %s: is a directory", failedCall, name)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", verb, name, err)
 	}

@@ -45,6 +45,16 @@ func (a *archive) Size() int64 {
 	return size / 3
 }
 
+// Fingerprint returns the text that stands for the archive in checksums and comparisons.
+func (a *archive) Fingerprint() string {
+	var text strings.Builder
+	fmt.Fprintln(&text, "tar", a.uncompressed)
+	for _, m := range a.members {
+		fmt.Fprintf(&text, "%q %t %q\n", m.path, m.executable, hardware.Fingerprint(m.content))
+	}
+	return text.String()
+}
+
 // Models tar (GNU tar 1.35) creating, listing and unpacking archives. An archive written to a pipe has the real tar
 // format. Leaves out: owners, links, timestamps, and permissions other than execute.
 func tar(c *programCall) int {

@@ -24,6 +24,9 @@ type compressedContent struct{ original hardware.FileContent }
 // Size returns the size in bytes. A heuristic: etcd's files and logs shrink to about a fifth.
 func (c *compressedContent) Size() int64 { return c.original.Size() / 5 }
 
+// Fingerprint returns the text that stands for the file in checksums and comparisons.
+func (c *compressedContent) Fingerprint() string { return "gzip " + hardware.Fingerprint(c.original) }
+
 var errNotGzip = errors.New("not in gzip format")
 
 func compress(content hardware.FileContent, level int) hardware.FileContent {

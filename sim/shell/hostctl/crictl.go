@@ -338,7 +338,7 @@ func (r *crictlRun) exec() int {
 	}
 	stdin := ""
 	if r.boolFlag("interactive") && !r.Stdin.IsTerminal() {
-		stdin = r.Stdin.ReadAll(r.Proc)
+		stdin = r.Stdin.ReadAllToForward(r.Proc)
 	}
 	e := list[at].Exec(r.Proc, args[1:], stdin, func() {})
 	r.Printf("%s", e.Stdout)

@@ -55,7 +55,7 @@ func (k *kubectl) attachToStartedContainer(pod *corev1.Pod, container, afterExit
 	}
 	input := ""
 	if k.boolFlag("stdin") && !k.Stdin.IsTerminal() {
-		input = k.Stdin.ReadAll(k.proc)
+		input = k.Stdin.ReadAllToForward(k.proc)
 	}
 	// ignore errors: if the container has exited, its log is still shown
 	_, _ = k.callPodSubresource(pod, "attach", container, url.Values{"stdin": {input}})

@@ -48,7 +48,7 @@ func runExec(k *kubectl, args []string) error {
 		return nil
 	}
 	if k.boolFlag("stdin") && !k.Stdin.IsTerminal() {
-		options.Set("stdin", k.Stdin.ReadAll(k.proc))
+		options.Set("stdin", k.Stdin.ReadAllToForward(k.proc))
 	}
 	ended, err := k.execInContainer(pod, container, options)
 	if err != nil {

@@ -188,7 +188,7 @@ func (r *runner) runProcessSubstitution(sub *syntax.ProcSubst, streams program.S
 	for n := 63; n > 0; n-- {
 		if name := "/dev/fd/" + strconv.Itoa(n); !disk.Exists(name) {
 			r.substitutionFiles = append(r.substitutionFiles, name)
-			return name, disk.WriteFile(name, []byte(out.ReadAll(r.proc)))
+			return name, disk.Write(name, program.DecodeContent(r.proc.Kernel(), []byte(out.ReadAllToForward(r.proc))))
 		}
 	}
 	return "", errors.New("too many open files")

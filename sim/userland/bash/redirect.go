@@ -66,6 +66,7 @@ func (f *outputFile) flush() {
 		err = disk.Write(f.path, program.DecodeContent(f.machine.Datacenter().Kernel(), f.buffered))
 		f.opened = err == nil
 	case disk.Exists(f.path): // if the file has been removed, the output is discarded
+		program.ReportIfContentReference(f.machine.Datacenter().Kernel(), string(f.buffered))
 		_, err = f.appender.Write(f.buffered)
 	}
 	f.buffered = nil
@@ -194,13 +195,14 @@ func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.
 		if device := r.OpenExtents(path); device != nil {
 			return device, true
 		}
-		data, err := r.Machine.Disk().ReadFile(path)
-		if err != nil && r.IsDir(path) {
+		var data []byte
+		content, err := r.Machine.Disk().Read(path)
+		switch {
+		case err != nil && r.IsDir(path):
 			r.fail(streams, 1, "%s: Is a directory", word)
-		} else if err != nil {
+		case err != nil:
 			r.fail(streams, 1, "%s: No such file or directory", word)
-		}
-		if content, err := r.Machine.Disk().Read(path); err == nil && content.Size() > 0 {
+		case content.Size() > 0:
 			data = program.EncodeContent(r.proc.Kernel(), content)
 		}
 		return program.NewPipeFromText(string(data)), err == nil

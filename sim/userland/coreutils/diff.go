@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/pmezard/go-difflib/difflib"
+
+	"ksim/sim/hardware"
 )
 
 // Models diff (diffutils 3.10): comparing two files, or two directories with -r, in normal and unified format. Leaves
@@ -98,10 +100,27 @@ func (d *diffRun) readLines(name string) (lines []string, ok bool) {
 
 // compareFiles compares two files and returns the exit status. If they differ, head is printed before the differences.
 func (d *diffRun) compareFiles(a, b, head string) int {
-	before, okA := d.readLines(a)
-	after, okB := d.readLines(b)
-	if !okA || !okB {
+	binaryA, isBinaryA := d.ReadBinaryInput(a)
+	binaryB, isBinaryB := d.ReadBinaryInput(b)
+	var before, after []string
+	okA, okB := true, true
+	if !isBinaryA {
+		before, okA = d.readLines(a)
+	}
+	if !isBinaryB {
+		after, okB = d.readLines(b)
+	}
+	switch {
+	case !okA || !okB:
 		return exitCodeSeriousError
+	case isBinaryA && isBinaryB && hardware.Fingerprint(binaryA) == hardware.Fingerprint(binaryB):
+		return 0
+	case (isBinaryA || isBinaryB) && *d.brief:
+		d.Printf("Files %s and %s differ\n", a, b)
+		return 1
+	case isBinaryA || isBinaryB:
+		d.Printf("Binary files %s and %s differ\n", a, b)
+		return 1
 	}
 	key := func(lines []string) []string {
 		keys := slices.Clone(lines)

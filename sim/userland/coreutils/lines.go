@@ -228,11 +228,14 @@ func checksum(c *programCall) int {
 	if !ok {
 		return 1
 	}
-	sum := func(name string, from *program.Pipe) string {
-		data := c.ReadExtents(from)
-		content, _ := c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name)) // nil for standard input
-		if binary, ok := content.(interface{ Fingerprint() string }); ok {
-			data = hardware.NewLargeFile(hardware.TextExtent(binary.Fingerprint()))
+	sum := func(name string) (digest string, found bool) {
+		var data *hardware.LargeFile
+		if content, isBinary := c.ReadBinaryInput(name); isBinary {
+			data = hardware.NewLargeFile(hardware.TextExtent(hardware.Fingerprint(content)))
+		} else if from, found := c.OpenInput(name); found {
+			data = c.ReadExtents(from)
+		} else {
+			return "", false
 		}
 		var h hash.Hash = sha256.New()
 		if c.Args[0] == "md5sum" {
@@ -245,15 +248,14 @@ func checksum(c *programCall) int {
 				fmt.Fprintf(h, "%d bytes of %q", e.Length, e.Pattern)
 			}
 		}
-		return hex.EncodeToString(h.Sum(nil))
+		return hex.EncodeToString(h.Sum(nil)), true
 	}
 	if *check {
 		list, ok := c.ReadInputs(files)
 		failed := 0
 		for _, line := range program.SplitLines(list) {
 			want, name, _ := strings.Cut(line, "  ")
-			from, found := c.Open(name)
-			if found && sum(name, from) == want {
+			if digest, found := sum(name); found && digest == want {
 				c.Printf("%s: OK\n", name)
 			} else {
 				c.Printf("%s: FAILED\n", name)
@@ -273,12 +275,12 @@ func checksum(c *programCall) int {
 	}
 	status := 0
 	for _, name := range files {
-		from, found := c.OpenInput(name)
+		digest, found := sum(name)
 		if !found {
 			status = 1
 			continue
 		}
-		c.Printf("%s  %s\n", sum(name, from), name)
+		c.Printf("%s  %s\n", digest, name)
 	}
 	return status
 }

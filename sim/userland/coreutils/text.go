@@ -86,11 +86,10 @@ func copyBinaryContent(c *programCall, name string) bool {
 	if err != nil {
 		return false
 	}
-	switch content.(type) {
-	case hardware.FileBytes, *hardware.LazyFileText, *hardware.LargeFile, hardware.SpecialFile:
+	if !hardware.IsBinary(content) {
 		return false
 	}
-	if c.IsStdoutPiped() && content.Size() > 0 {
+	if c.IsStdoutPiped() {
 		c.WriteContent(content)
 		return true
 	}
@@ -349,15 +348,20 @@ func wc(c *programCall) int {
 		}
 		c.Printf("%s\n", strings.TrimSuffix(strings.Join(append(shown, name), " "), " "))
 	}
+	count := func(name, title string) {
+		if content, isBinary := c.ReadBinaryInput(name); isBinary {
+			show(countLinesWordsBytes(hardware.AsLargeFile(content)), title)
+		} else if from, found := c.OpenInput(name); found {
+			show(countLinesWordsBytes(c.ReadExtents(from)), title)
+		} else {
+			ok = false
+		}
+	}
 	if len(files) == 0 {
-		show(countLinesWordsBytes(c.ReadExtents(c.Stdin)), "")
+		count("-", "")
 	}
 	for _, name := range files {
-		from, found := c.OpenInput(name)
-		ok = ok && found
-		if found {
-			show(countLinesWordsBytes(c.ReadExtents(from)), name)
-		}
+		count(name, name)
 	}
 	if len(files) > 1 {
 		show(total, "total")
@@ -432,8 +436,12 @@ func tee(c *programCall) int {
 		}
 		outputs = append(outputs, &program.FileAppender{Disk: disk, Path: full})
 	}
+	if content, isBinary := c.ReadBinaryInput("-"); isBinary {
+		return max(status, teeBinary(c, content, outputs, *appends))
+	}
 	for first := true; ; first = false {
 		data := c.Stdin.ReadExtent(c.Proc, program.EndlessLength)
+		program.ReportIfContentReference(c.Proc.Kernel(), data.Pattern)
 		if data.Length == 0 && !first {
 			return status
 		}
@@ -463,6 +471,21 @@ func tee(c *programCall) int {
 			}
 		}
 	}
+}
+
+// teeBinary writes a binary file, such as an etcd snapshot, to the outputs of tee and to standard output. It returns the exit status.
+func teeBinary(c *programCall, content hardware.FileContent, outputs []*program.FileAppender, appends bool) (status int) {
+	for _, file := range outputs {
+		if appends && file.Disk.Size(file.Path) > 0 {
+			status = c.Refusef(1, "tee: appending a binary file to %s is not modelled by ksim", file.Path)
+		} else if err := file.Disk.Write(file.Path, content); err != nil {
+			status = c.Failf(1, "tee: %s: No space left on device", file.Path)
+		}
+	}
+	if !c.IsTerminal() {
+		c.WriteContent(content)
+	}
+	return status
 }
 
 func uniq(c *programCall) int {

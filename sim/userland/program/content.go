@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -33,7 +34,7 @@ func EncodeContent(k *sim.Kernel, content hardware.FileContent) []byte {
 	return fmt.Appendf(nil, "%s%d", contentReferencePrefix, len(table.all)-1)
 }
 
-// DecodeContent is the inverse of EncodeContent. A truncated or extended reference is treated as ordinary bytes.
+// DecodeContent is the inverse of EncodeContent. A reference that is mixed with other data is treated as ordinary bytes, with a notice.
 func DecodeContent(k *sim.Kernel, data []byte) hardware.FileContent {
 	if number, ok := bytes.CutPrefix(data, []byte(contentReferencePrefix)); ok {
 		all := referencedContentsOf(k).all
@@ -41,7 +42,41 @@ func DecodeContent(k *sim.Kernel, data []byte) hardware.FileContent {
 			return all[i]
 		}
 	}
+	ReportIfContentReference(k, string(data))
 	return hardware.FileBytes(data)
+}
+
+// ReportIfContentReference gives a notice if text contains the reference to a binary file. Call it for data that is used as bytes.
+func ReportIfContentReference(k *sim.Kernel, text string) {
+	if strings.Contains(text, contentReferencePrefix) {
+		k.ReportUnmodeled("", "a binary file, such as an etcd snapshot, was passed on as a short placeholder",
+			"a real program reads its bytes")
+	}
+}
+
+// takeBinaryContent blocks until the pipe has data. If that is a binary file (see hardware.IsBinary), it reads the pipe to its end and
+// returns the file. Otherwise it reads nothing.
+func (p *Pipe) takeBinaryContent(proc *sim.Proc) (content hardware.FileContent, ok bool) {
+	if p == nil {
+		return nil, false
+	}
+	for len(p.unread) == 0 && len(p.extents) == 0 && !p.writeClosed {
+		p.fill(proc)
+	}
+	if !bytes.HasPrefix(p.unread, []byte(contentReferencePrefix)) {
+		return nil, false
+	}
+	return DecodeContent(proc.Kernel(), []byte(p.ReadAllToForward(proc))), true
+}
+
+// ReadBinaryInput returns the content of the named file if it is binary (see hardware.IsBinary). "-" means standard input, which is
+// awaited. For any other input, ok is false and nothing is read.
+func (c *Call) ReadBinaryInput(name string) (content hardware.FileContent, ok bool) {
+	if name == "-" || name == "/dev/stdin" {
+		return c.Stdin.takeBinaryContent(c.Proc)
+	}
+	content, _ = c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name)) // nil if there is no such file
+	return content, hardware.IsBinary(content)
 }
 
 // WriteContent writes the content of a file of any kind to standard output.

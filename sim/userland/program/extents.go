@@ -120,6 +120,9 @@ func (c *Call) Copy(to io.Writer, from *Pipe, limit int64) (written int64, err e
 		if e.Length == 0 {
 			break
 		}
+		if _, isFile := to.(*FileAppender); isFile || limit < EndlessLength || c.IsTerminal() && to == c.Stdout {
+			ReportIfContentReference(c.Proc.Kernel(), e.Pattern)
+		}
 		var n int64
 		n, err = c.WriteExtent(to, e)
 		written += n

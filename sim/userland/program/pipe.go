@@ -136,7 +136,7 @@ func (p *Pipe) ReadLine(proc *sim.Proc) string {
 			}
 			line := string(p.unread[:n])
 			p.unread = p.unread[n:]
-			return line
+			return usedAsBytes(proc, line)
 		}
 		from = len(p.unread)
 		p.fill(proc)
@@ -162,7 +162,18 @@ func (p *Pipe) Discard() {
 }
 
 // ReadAll blocks until EOF and returns all data in the pipe.
-func (p *Pipe) ReadAll(proc *sim.Proc) string {
+func (p *Pipe) ReadAll(proc *sim.Proc) string { return usedAsBytes(proc, p.ReadAllToForward(proc)) }
+
+// usedAsBytes returns text, with a notice if it stands for a binary file. proc may be nil.
+func usedAsBytes(proc *sim.Proc, text string) string {
+	if proc != nil {
+		ReportIfContentReference(proc.Kernel(), text)
+	}
+	return text
+}
+
+// ReadAllToForward is like ReadAll, for a program that passes the data on unchanged. That works for binary files, too.
+func (p *Pipe) ReadAllToForward(proc *sim.Proc) string {
 	if p == nil {
 		return ""
 	}
@@ -188,6 +199,7 @@ func (r *pipeReader) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n := copy(b, r.pipe.unread)
+	usedAsBytes(r.proc, string(b[:n]))
 	r.pipe.unread = r.pipe.unread[n:]
 	return n, nil
 }
