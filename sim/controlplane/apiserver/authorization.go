@@ -43,6 +43,9 @@ func (s *Server) subjectToAuthorize(r *api.Request) (who rbacSubject, ok bool) {
 	if who, ok = rbacSubjectOf(r); ok {
 		return who, true
 	}
+	if s.isAdminWithoutRoleBinding(r) {
+		return rbacSubject{r.User, append(slices.Clone(r.Groups), authenticatedGroup)}, true
+	}
 	if s.rbacEnabled && !s.componentMayLackPermission(r) {
 		return who, false
 	}
@@ -95,7 +98,7 @@ func sameRulesOrSubjects(a, b api.Object) bool {
 // noteChangeToDefaultRole records that a user has updated or deleted the role or binding of a control plane component, or one that
 // applies to all users.
 func (q *request) noteChangeToDefaultRole() {
-	if !isRBACResource(q.Resource) || q.DryRun || !q.isFromExternalClient() {
+	if !isRBACResource(q.Resource) || q.DryRun || !isFromExternalClient(q.Request) {
 		return
 	}
 	name, changed := q.Name, q.server.sharedState.changedDefaultRoles
@@ -109,8 +112,10 @@ func (q *request) noteChangeToDefaultRole() {
 		changed[schedulerUser] = true
 	case strings.HasPrefix(name, "system:controller:"), name == "system:node-proxier", name == "kubeadm:node-proxier",
 		name == "kubeadm:kubelet-bootstrap", strings.HasPrefix(name, "kubeadm:node-autoapprove-"), name == "system:node-bootstrapper",
-		name == "system:coredns", name == adminsGroup: // the ClusterRoleBinding for admin.conf is named after adminsGroup
+		name == "system:coredns":
 		isUnmodeled = true
+	case name == adminsGroup: // The ClusterRoleBinding for admin.conf has the name of its group. Only its existence is checked.
+		isUnmodeled = q.Verb != api.Delete
 	}
 	if isUnmodeled {
 		q.reportUnmodeled("changing the "+q.Resource.GVK.Kind+" "+name+" has no effect",
@@ -120,6 +125,9 @@ func (q *request) noteChangeToDefaultRole() {
 
 // authorizeAndDispatch authorizes an authenticated request and dispatches it if it is allowed.
 func (s *Server) authorizeAndDispatch(call *hardware.Call, r *api.Request) {
+	if r.Verb == api.Create && r.Resource == api.ClusterRoleBindings && r.Name == adminsGroup && strings.HasPrefix(r.UserAgent, "kubeadm/") {
+		s.sharedState.adminsHadRoleBinding = true
+	}
 	if s.rbacEnabled && s.isAdminAwaitingRoleBinding(r) {
 		replyForbidden(call, r, rbacActionOf(r).forbiddenError(r.User, nil))
 		return

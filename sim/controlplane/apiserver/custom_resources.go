@@ -101,7 +101,7 @@ func (q *request) serveRareOrCustomResource(p *sim.Proc) (*api.Response, error) 
 		return q.writeCRD(p)
 	}
 	resp, err := q.dispatchVerb(p)
-	if err == nil && q.Resource == api.APIServices && q.isFromExternalClient() && !q.isMutating {
+	if err == nil && q.Resource == api.APIServices && isFromExternalClient(q.Request) && !q.isMutating {
 		q.server.setAPIServiceAvailability(p, resp)
 	}
 	return resp, err

@@ -22,8 +22,8 @@ import (
 
 // isFromExternalClient reports whether the client is kubectl, a real client or a user's program. Only those read warnings, and only their
 // writes need all checks.
-func (q *request) isFromExternalClient() bool {
-	return q.FromRealClient || q.FromUserProgram || strings.HasPrefix(q.UserAgent, "kubectl/")
+func isFromExternalClient(r *api.Request) bool {
+	return r.FromRealClient || r.FromUserProgram || strings.HasPrefix(r.UserAgent, "kubectl/")
 }
 
 // decodeUserObject replaces the object that a user's program has sent with what this server would decode from its JSON form. That drops

@@ -20,7 +20,7 @@ import (
 
 // normalize brings an object into the form that the server's release stores. old is nil for a create.
 func (q *request) normalize(obj, old api.Object) error {
-	if q.isFromExternalClient() { // objects from built-in components need neither of these steps
+	if isFromExternalClient(q.Request) { // objects from built-in components need neither of these steps
 		if err := q.dropDisabledFromPatched(obj, old); err != nil {
 			return err
 		}
@@ -126,7 +126,7 @@ func (q *request) setPhaseTransitionTime(s, old *corev1.PersistentVolumeStatus) 
 
 // validateClientStatus validates a status that a user or a real program writes.
 func (q *request) validateClientStatus(obj, old api.Object) error {
-	if q.Subresource != "status" || !q.isFromExternalClient() {
+	if q.Subresource != "status" || !isFromExternalClient(q.Request) {
 		return nil
 	}
 	if errs := validation.ValidateClientStatus(obj, old, q.server.release.Minor); len(errs) > 0 {

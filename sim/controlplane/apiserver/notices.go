@@ -23,7 +23,7 @@ var clusterUserAgents = []string{"kubelet/", "kube-", "kubeadm/", "probe/"}
 // isWrittenByUser reports whether an object comes from a user, and not from the cluster's components, which only install
 // themselves or derive objects from others. A mirror pod counts, because it is the copy of a manifest that users can write.
 func (q *request) isWrittenByUser(obj api.Object) bool {
-	if q.isFromExternalClient() {
+	if isFromExternalClient(q.Request) {
 		return q.FieldManager != controlplane.InstallerFieldManager
 	}
 	if q.Resource == api.Pods && q.Verb == api.Create && obj.GetAnnotations()[corev1.MirrorPodAnnotationKey] != "" {

@@ -83,7 +83,7 @@ func groupsOfCredentials(r *api.Request) []string {
 
 // isAdminAwaitingRoleBinding reports whether kube-vip is using admin.conf before kubeadm init has created its
 // ClusterRoleBinding. Since v1.29, that file grants no permissions until then (cmd/kubeadm/app/phases/kubeconfig
-// EnsureAdminClusterRoleBinding). ksim enforces this only for kube-vip.
+// EnsureAdminClusterRoleBinding). For the user's clients, see isAdminWithoutRoleBinding.
 func (s *Server) isAdminAwaitingRoleBinding(r *api.Request) bool {
 	if r.UserAgent != "kube-vip" || r.User != "kubernetes-admin" || !s.release.Kubeadm.SuperAdminKubeconfig || r.Resource == nil ||
 		s.kernel.Broken("admin.conf needs a binding") {
@@ -92,6 +92,21 @@ func (s *Server) isAdminAwaitingRoleBinding(r *api.Request) bool {
 	return !slices.ContainsFunc(s.cachedObjects(api.ClusterRoleBindings), func(binding api.Object) bool {
 		return strings.HasPrefix(binding.GetName(), "kubeadm:")
 	})
+}
+
+// isAdminWithoutRoleBinding reports whether a user's client presents admin.conf although kubeadm's ClusterRoleBinding for it is gone, as
+// it is after etcd has lost its data. The API server recreates its own default roles, but not that binding.
+func (s *Server) isAdminWithoutRoleBinding(r *api.Request) bool {
+	return slices.Contains(r.Groups, adminsGroup) && isFromExternalClient(r) && s.lacksAdminRoleBinding()
+}
+
+// lacksAdminRoleBinding reports whether the ClusterRoleBinding for admin.conf has existed, but is not among those in the server's cache.
+func (s *Server) lacksAdminRoleBinding() bool {
+	if !s.sharedState.adminsHadRoleBinding {
+		return false
+	}
+	cache := s.registryOf(api.ClusterRoleBindings).cache
+	return cache != nil && len(cache.objects) > 0 && cache.getByName("", adminsGroup) == nil
 }
 
 // impersonatedSubject returns the subject for an impersonation, including its implicit groups (apiserver
@@ -159,7 +174,7 @@ func rbacActionOf(r *api.Request) rbacAction {
 // authorizeRBAC reports whether RBAC allows the subject to perform an action, and by which binding (upstream's
 // RBACAuthorizer.Authorize). The error reports missing roles or, without watch caches, an unavailable etcd.
 func (s *Server) authorizeRBAC(p *sim.Proc, who rbacSubject, a rbacAction) (allowed bool, reason string, err error) {
-	if slices.Contains(who.groups, adminsGroup) || s.isAllowedByDefault(a, who.isAuthenticated()) {
+	if slices.Contains(who.groups, adminsGroup) && !s.lacksAdminRoleBinding() || s.isAllowedByDefault(a, who.isAuthenticated()) {
 		return true, "", nil
 	}
 	err = s.cachedRoles().visitRules(p, who, a.namespace, func(b *matchedRoleBinding, rules []rbacv1.PolicyRule) (enough bool) {

@@ -222,7 +222,7 @@ func (q *request) notSimulatedWarning(stored api.Object) string {
 
 // addWarnings adds the deprecation, consistency and Pod Security warnings for a written object.
 func (q *request) addWarnings(p *sim.Proc, stored api.Object) {
-	if q.isFromExternalClient() && q.Subresource == "" {
+	if isFromExternalClient(q.Request) && q.Subresource == "" {
 		q.warnings = append(q.warnings, warnings.ForObject(q.server.release, stored)...)
 		q.warnPodSecurity(p, stored)
 	}
@@ -252,7 +252,7 @@ func (q *request) desiredObject(existing api.Object) (api.Object, error) {
 func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	switch version := next.GetResourceVersion(); {
 	case version == "" || version == "0":
-		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || q.isFromExternalClient() && q.requiresResourceVersion()) {
+		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || isFromExternalClient(q.Request) && q.requiresResourceVersion()) {
 			kind := schema.GroupKind{Group: q.Resource.GVK.Group, Kind: q.Resource.Plural}
 			return apierrors.NewInvalid(kind, q.Name, missingResourceVersionError())
 		}

@@ -301,7 +301,7 @@ func (q *request) dispatchVerb(p *sim.Proc) (*api.Response, error) {
 		if q.isApply() && q.Subresource == "" {
 			return q.applyPatch(p)
 		}
-		if q.Verb == api.Update && q.Subresource == "" && q.isFromExternalClient() {
+		if q.Verb == api.Update && q.Subresource == "" && isFromExternalClient(q.Request) {
 			return q.updateOrCreate(p)
 		}
 		return q.updateObject(p)

@@ -32,6 +32,9 @@ type SharedState struct {
 	// "not simulated" warnings that are deferred until a call to the webhook succeeds, by configuration UID.
 	webhookNotices      map[types.UID]string
 	changedDefaultRoles map[string]bool // the names of the default roles whose rules or binding a user has changed
+	// adminsHadRoleBinding is true once kubeadm has created the ClusterRoleBinding for admin.conf. In a cluster that was installed in
+	// another way, the administrator needs none.
+	adminsHadRoleBinding bool
 
 	firstServiceRange string // the range that a real cluster would have in its default ServiceCIDR; empty if it would have none
 
