@@ -197,6 +197,10 @@ func (c *validator) checkMachine(in *Machine, s *spec.ClusterSpec) spec.Machine 
 				c.Problems.AddAt(value, "%s: %s is not a Node; add the role worker, or  node: true", key, m.Name)
 			}
 		}
+	} else if taints := c.NodeOf(in).Get("taints"); taints != nil && len(in.Taints) == 0 && m.HasRole(spec.RoleControlPlane) &&
+		!m.HasRole(spec.RoleWorker) {
+		c.Problems.AddAt(taints, "taints: an empty list does not remove the taint of a control plane node; to run pods on %s, "+
+			"add the role worker", m.Name)
 	}
 	return m
 }

@@ -83,10 +83,13 @@ func (s *Scenario) HasOverridesBesidesDuration() bool {
 }
 
 // FormatOverrides formats the overrides for display, as in "workers=5, kubernetes=v1.30". Long values are truncated.
-func (s *Scenario) FormatOverrides() string {
+func (s *Scenario) FormatOverrides() string { return FormatOverrides(s.overrides) }
+
+// FormatOverrides is like Scenario.FormatOverrides, for any list of overrides.
+func FormatOverrides(overrides []Param) string {
 	const longest = 60
 	var texts []string
-	for _, p := range s.overrides {
+	for _, p := range overrides {
 		value := []rune(strings.Join(strings.Fields(p.Value), " "))
 		switch {
 		case len(value) <= longest:

@@ -489,6 +489,16 @@ func (e *clusterEditor) replaceFields(fields []Param) {
 		linksOfFile = e.get("network", "links")
 	}
 	for _, f := range fields {
+		listed := e.listedMachines(f.Name)
+		count, err := strconv.Atoi(f.Value)
+		switch {
+		case err != nil || listed == nil:
+		case count == len(listed):
+			continue
+		default:
+			e.noteAdjustment("%s=%d replaces the list of machines (%s), so their own names, zones and other settings no longer apply.",
+				f.Name, count, strings.Join(listed, ", "))
+		}
 		setClusterField(e.root, f)
 	}
 	expandTopology(e.root)
@@ -497,6 +507,29 @@ func (e *clusterEditor) replaceFields(fields []Param) {
 		e.noteAdjustment("The file does not set workers, so the cluster has the topology's %d instead of %d.", count, defaultWorkers)
 	}
 	e.linksPredateTopology = linksOfFile != nil && linksOfFile == e.get("network", "links") && !e.isOverridden("network.links")
+}
+
+// listedMachines returns the names of the machines that a field such as "workers" lists, in the cluster section or in its topology. It
+// returns nil if the field is a count or no field for machines.
+func (e *clusterEditor) listedMachines(field string) []string {
+	list := e.get(field)
+	for topology := e.get("topology"); list == nil && topology != nil; {
+		section := resolveTopology(topology)
+		if section == nil || slices.Contains(topologyKinds(), topology.Text) {
+			break
+		}
+		list, topology = section.Get(field).ResolveParam(), section.Get("topology").ResolveParam()
+	}
+	if list == nil || !slices.Contains(machineShorthandKeys(), field) {
+		return nil
+	}
+	var names []string
+	for _, item := range list.Items {
+		if name := item.Get("name"); name != nil {
+			names = append(names, name.Text)
+		}
+	}
+	return names
 }
 
 // changePartsOfFields applies overrides such as loadBalancer.fall=5. They keep the other parts of their field, also if those come from the

@@ -83,7 +83,9 @@ files:
       # maintain MACHINE drains it, and shuts it down.
       maintain() {
         [ -n "$1" ] || return 0
-        kubectl drain $1 --ignore-daemonsets --delete-emptydir-data --force --timeout 1m || true
+        volumes=--delete-emptydir-data
+        case $(kubectl drain $volumes 2>&1) in *"unknown flag"*) volumes=--delete-local-data ;; esac   # its name before v1.20
+        kubectl drain $1 --ignore-daemonsets $volumes --force --timeout 1m || true
         fault reboot $1 --for 24h
         sleep 30
       }

@@ -38,6 +38,21 @@ func (t *groundTruth) APIBlockage() truth.APIBlockage {
 	return first
 }
 
+// NodesReachingAPIEndpoint implements truth.ActualClusterState.
+func (t *groundTruth) NodesReachingAPIEndpoint() []string {
+	if !slices.ContainsFunc(t.APIReady(), func(r truth.APIServerReadiness) bool { return r.Ready }) {
+		return nil
+	}
+	var nodes []string
+	for _, h := range t.cluster.hosts {
+		isRunningNode := t.cluster.spec.IsNode(h.Machine) && h.machine.Up() && !h.machine.Frozen()
+		if isRunningNode && h.machine.ObstaclesTo(t.cluster.spec.ControlPlaneEndpoint(), t.isReadyAPIServer) == nil {
+			nodes = append(nodes, h.Name)
+		}
+	}
+	return nodes
+}
+
 func (t *groundTruth) isReadyAPIServer(p *hardware.Process) bool {
 	_, isAPIServer := p.ObservableState().(apiServerView)
 	return isAPIServer && slices.Contains(t.apiServerReadiness, truth.APIServerReadiness{Machine: p.Machine().Name, Ready: true})

@@ -86,6 +86,7 @@ func (f *fakeCluster) LastNodeHeartbeat(string) sim.Time    { return 0 }
 func (f *fakeCluster) Kubelets() []truth.Kubelet            { return nil }
 func (f *fakeCluster) APIReady() []truth.APIServerReadiness { return nil }
 func (f *fakeCluster) APIBlockage() truth.APIBlockage       { return truth.APIBlockage{} }
+func (f *fakeCluster) NodesReachingAPIEndpoint() []string   { return nil }
 func (f *fakeCluster) EtcdReplacementCause() sim.EventID    { return 0 }
 func (f *fakeCluster) LeaseHolder(component string) string {
 	return map[string]string{"kube-scheduler": "cp-3"}[component]

@@ -13,6 +13,7 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 )
 
@@ -36,6 +37,10 @@ type Observation struct {
 	Notices               []string      `json:"notices,omitempty"` // features that the run used but ksim does not model
 	// WorkloadNeedsOtherPods is true if one of the user's workloads needs a quorum of its pods, or another workload.
 	WorkloadNeedsOtherPods bool `json:"needsOtherPods,omitempty"`
+	// WorkloadsLackingPods names the user's workloads that are up at the end, but have not regained all their pods.
+	WorkloadsLackingPods []string `json:"lackingPods,omitempty"`
+	// ReplacementsGetNoRequests is true if a workload counts as down although it has a ready pod again, because no kube-proxy hears of it.
+	ReplacementsGetNoRequests bool `json:"replacementsGetNoRequests,omitempty"`
 }
 
 // Impact is the effect of one simulated failure on API writes, pod replacement or the application.
@@ -113,17 +118,30 @@ func (r FailureRun) Simulate(progress func(time.Duration) bool) (*Observation, e
 	if err != nil {
 		return nil, err
 	}
+	servicesFollowPods := r.servicesFollowPods(run.Cluster.World())
 	if err := o.readResult(run, faultTime); err != nil {
 		return nil, err
 	}
 	switch {
 	case workloads == nil:
-	case o.Impacts[API].Outcome.steadyState() == Down && o.Impacts[Pods].Outcome == Down:
+	case o.Impacts[API].Outcome.steadyState() == Down && o.Impacts[Pods].Outcome == Down && !servicesFollowPods:
 		o.Impacts[Application] = workloads.ifAPIStaysDown
+		o.ReplacementsGetNoRequests = workloads.ifAPIStaysDown.Outcome == Down && workloads.atEnd.Outcome != Down
 	default:
 		o.Impacts[Application] = workloads.atEnd
+		o.WorkloadsLackingPods = workloads.lackingPodsAtEnd
 	}
 	return o, nil
+}
+
+// servicesFollowPods reports whether kube-proxy still learns of changed endpoints on some node that the application's clients can reach.
+// That is possible although the API is down for outside clients, as when both sides of a broken link claim the virtual IP.
+func (r FailureRun) servicesFollowPods(world truth.ActualClusterState) bool {
+	var cutOff []string
+	if r.failure.losesPods {
+		cutOff = spec.Names(r.study.analysis.machinesOf(r.failure.targets...))
+	}
+	return slices.ContainsFunc(world.NodesReachingAPIEndpoint(), func(node string) bool { return !slices.Contains(cutOff, node) })
 }
 
 func (r FailureRun) scenario() (*scenario.Scenario, error) {

@@ -1,11 +1,13 @@
 package matrix
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"ksim/internal/report/layout"
 	"ksim/internal/scenario/recovery"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
@@ -111,6 +113,26 @@ func (s *Study) etcdPreconditions() []string {
 	return []string{text + ". That meets the published guidance."}
 }
 
+// describeLackingPods names the user's workloads that survive the loss of one machine or zone, but do not get all their pods back. The
+// matrix does not show that. It returns "" if there are none.
+func (s *Study) describeLackingPods() string {
+	var names []string
+	example := ""
+	for _, r := range s.runs {
+		lacking := r.observation().WorkloadsLackingPods
+		if len(lacking) > 0 && r.failure.isPowerLoss() && len(r.failure.targets) == 1 && r.failure.machineInMaintenance == "" {
+			names = append(names, lacking...)
+			example = cmp.Or(example, r.failure.description)
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	slices.Sort(names)
+	return "The remaining pods of " + layout.JoinTruncatedList(slices.Compact(names), 3) + " can carry the load. After the loss of one " +
+		"machine or zone, such as " + example + ", some pods are not replaced until the repair; ksim whatif says why."
+}
+
 func (s *Study) simulationPreconditions() []string {
 	all := []string{"The remaining nodes have room for the pods of the lost ones."}
 	if s.analysis.workloads != nil {
@@ -118,6 +140,13 @@ func (s *Study) simulationPreconditions() []string {
 		if omitted := s.analysis.workloads.source.Copy.OmittedAdmissionControls; omitted != "" {
 			all = append(all, "Your "+omitted+" are left out here, although they can keep lost pods from being replaced. Check that with ksim whatif.")
 		}
+	}
+	if sentence := s.describeLackingPods(); sentence != "" {
+		all = append(all, sentence)
+	}
+	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().ReplacementsGetNoRequests }) {
+		all = append(all, "While no kube-proxy reaches the API, Services keep their old endpoints. So a workload whose pods are replaced "+
+			"during that time still counts as down.")
 	}
 	if warning := s.delays.DescribeNotAwaited(); warning != "" {
 		all = append(all, warning)

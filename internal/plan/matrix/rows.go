@@ -237,7 +237,8 @@ func partitionFault(a, b []string) string {
 }
 
 // lossDuringMaintenance returns the failures in which one machine is lost while another is down for maintenance. It leaves out
-// dedicated load balancers, which the row "one load balancer" already covers.
+// dedicated load balancers, which the row "one load balancer" already covers. The user's workloads get a further case with pods on both
+// machines, because those that the drain has moved may not be ready yet when the others are lost.
 func (a *topologyAnalysis) lossDuringMaintenance() ([]failure, string) {
 	machines := filter(a.representativeMachines(Application, 2), func(m spec.Machine) bool { return m.MainRole() != spec.RoleLoadBalancer })
 	var all []failure
@@ -248,6 +249,11 @@ func (a *topologyAnalysis) lossDuringMaintenance() ([]failure, string) {
 			f.machineInMaintenance = maintained.Name
 			f.equivalenceClass += " after " + a.lossClass([]spec.Machine{lost, maintained})
 			all = append(all, f)
+			if a.workloads != nil && a.hostsApplication(maintained) {
+				f.podTargets = []string{lost.Name, maintained.Name}
+				f.equivalenceClass += " with the pods"
+				all = append(all, f)
+			}
 		}
 	}
 	return all, skipReasonOnlyOne

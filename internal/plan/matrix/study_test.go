@@ -531,3 +531,51 @@ func TestTopologiesThatLoseDifferentWorkloadsDoNotSurviveTheSameFailures(t *test
 	c.Rows[0].Cells[0] = losing("web", "db")
 	assert.Contains(t, differingRowsStatement(c).text, "survive the same ones")
 }
+
+// webDeployment returns a Deployment with the given number of replicas, and further fields of its container and its pods' spec.
+func webDeployment(replicas int, container, pod string) string {
+	return fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: %d,
+  selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}},
+  spec: {containers: [{name: c, image: nginx, %s}], %s}}}}`, replicas, container, pod)
+}
+
+func TestWorkloadIsEvictedWhileOnlyOutsideClientsLackTheAPI(t *testing.T) {
+	study := studyOfWorkloads(t, "cluster: {topology: two-locations-two-balancers, workers: 2}",
+		webDeployment(1, "", "nodeSelector: {topology.kubernetes.io/zone: b}"))
+	cases, _ := study.analysis.lossOfLink()
+	o := simulate(t, study.runOf(cases[0]))
+	assert.Equal(t, Down, o.Impacts[API].Outcome)
+	assert.Equal(t, Down, o.Impacts[Application].Outcome)
+
+	cases, _ = study.analysis.isolationOfZone()
+	o = simulate(t, study.runOf(cases[0]))
+	assert.Equal(t, Unaffected, o.Impacts[Application].Outcome, "only the zone that clients cannot reach hears of the eviction")
+}
+
+func TestWorkloadsAreAlsoPutOnTheMachineInMaintenance(t *testing.T) {
+	study := studyOfWorkloads(t, "cluster: {managed: true, workers: 4}",
+		webDeployment(2, "readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 120}", ""))
+	cases, _ := study.analysis.lossDuringMaintenance()
+	assert.Equal(t, Interrupted, simulate(t, study.runOf(cases[1])).Impacts[Application].Outcome)
+}
+
+func TestMachineInMaintenanceIsDrainedInOldReleases(t *testing.T) {
+	study := studyOfWorkloads(t, "cluster: {kubernetes: v1.19, managed: true, workers: 3}", webDeployment(3, "", ""))
+	cases, _ := study.analysis.lossDuringMaintenance()
+	run, err := study.runOf(cases[0]).prepare(nil)
+	require.NoError(t, err)
+	defer run.Close()
+	require.NoError(t, run.RunUntil(3*time.Minute))
+	isCordoned, err := run.CompileCondition(`nodes["worker-2"].spec.unschedulable`)
+	require.NoError(t, err)
+	assert.True(t, isCordoned())
+}
+
+func TestPodsThatStayMissingAreAPrecondition(t *testing.T) {
+	study := studyOfWorkloads(t, "cluster: {managed: true, workers: [{name: w1, cpu: 4}, {name: w2, cpu: 4}]}",
+		webDeployment(6, "resources: {requests: {cpu: 1}}", ""))
+	run := study.planNewRuns([]failure{study.analysis.powerLoss("w1")})[0]
+	run.Record(simulate(t, run))
+	assert.Equal(t, Unaffected, run.observation().Impacts[Application].Outcome)
+	assert.Contains(t, study.describeLackingPods(), "deployment/default/web")
+}

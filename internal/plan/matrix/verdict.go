@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/sim/cluster/spec"
 )
@@ -477,9 +478,32 @@ func differingRowsStatement(c *Comparison) verdictStatement {
 	}
 	names := joinWords(c.names(), "and")
 	if differing == nil {
-		return verdictStatement{text: "Of the failures that apply to them, " + names + " survive the same ones.", describesDifference: true}
+		text := "Of the failures that apply to them, " + names + " survive the same ones"
+		if i := slices.IndexFunc(c.Rows, interruptionsDifferByMinutes); i >= 0 {
+			text += `, but some interruptions differ by minutes, as for "` + c.Rows[i].Failure + `"`
+		}
+		return verdictStatement{text: text + ".", describesDifference: true}
 	}
 	return verdictStatement{text: "What " + names + " survive differs only for " + joinWords(differing, "and") + ".", describesDifference: true}
+}
+
+// interruptionsDifferByMinutes reports whether a row's failure interrupts the API or the application of one topology for at least two
+// minutes longer than that of another. Pod replacement is left out, because its seconds are partly luck.
+func interruptionsDifferByMinutes(row Row) bool {
+	for _, subject := range []Subject{API, Application} {
+		var seconds []float64
+		for _, cell := range row.Cells {
+			for _, e := range cell.Effects {
+				if e.Subject == subject && e.Outcome != NotApplicable && e.Outcome.steadyState() == Unaffected {
+					seconds = append(seconds, e.Seconds)
+				}
+			}
+		}
+		if len(seconds) > 1 && slices.Max(seconds)-slices.Min(seconds) >= (2*time.Minute).Seconds() {
+			return true
+		}
+	}
+	return false
 }
 
 // notExaminedSentence warns that the verdict leaves out some of the user's workloads, if it does.

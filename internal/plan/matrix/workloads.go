@@ -103,8 +103,10 @@ func (w *Workloads) isSystemWorkload(workload string) bool {
 // workloadImpacts holds the impact of one run on the user's workloads.
 type workloadImpacts struct {
 	atEnd Impact
-	// ifAPIStaysDown is the impact that applies if the API stays down. In that case no pod is replaced, and kube-proxy keeps its old
-	// endpoints, even if a controller manager that no longer hears from the nodes marks their pods as not ready.
+	// lackingPodsAtEnd names the workloads that are up at the end, but with fewer pods than before.
+	lackingPodsAtEnd []string
+	// ifAPIStaysDown is the impact that applies if no kube-proxy reaches the API anymore. Services then keep their old endpoints, even if a
+	// controller manager that no longer hears from the nodes marks their pods as not ready, or replaces them.
 	ifAPIStaysDown Impact
 }
 
@@ -165,6 +167,11 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 		return nil, err
 	}
 	impacts.atEnd = w.impactSoFar(tracker, baseline, Unaffected)
+	for _, degraded := range tracker.DegradedWorkloads() {
+		if !degraded.Recovers && !degraded.StillDown && !w.isSystemWorkload(degraded.Name) {
+			impacts.lackingPodsAtEnd = append(impacts.lackingPodsAtEnd, degraded.Name)
+		}
+	}
 	return impacts, nil
 }
 

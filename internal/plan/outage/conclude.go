@@ -375,7 +375,7 @@ func (s *Study) worstCaseViolations(p SLO, allowed time.Duration, rates *availab
 	longest := allowed
 	for _, c := range s.WorstCases {
 		rate := (&FailureUnit{Kind: c.Kind}).Rate(rates)
-		if c.SLO != p || rate.IsExplicitlyZero() || c.Kind == KindZone && s.hasOnlyOneSite() {
+		if c.SLO != p || rate.IsExplicitlyZero() || c.Kind == KindZone && hasOnlyOneSite(s.Spec) {
 			continue
 		}
 		length, phrase := c.Length, "for "+FormatSeconds(c.Length.Seconds())
@@ -395,10 +395,10 @@ func (s *Study) worstCaseViolations(p SLO, allowed time.Duration, rates *availab
 }
 
 // hasOnlyOneSite reports whether all nodes and etcd members are in the same zone, or all in none.
-func (s *Study) hasOnlyOneSite() bool {
+func hasOnlyOneSite(cluster *spec.ClusterSpec) bool {
 	zones := map[string]bool{}
-	for _, m := range s.Spec.Machines() {
-		if !m.Managed && (s.Spec.IsNode(m) || m.HasRole(spec.RoleEtcd)) {
+	for _, m := range cluster.Machines() {
+		if !m.Managed && (cluster.IsNode(m) || m.HasRole(spec.RoleEtcd)) {
 			zones[m.Zone] = true
 		}
 	}

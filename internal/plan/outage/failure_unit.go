@@ -110,7 +110,7 @@ func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
 			zones[i].Machines = append(zones[i].Machines, m.Name)
 		}
 	}
-	if len(zones) < 2 { // with fewer than two zones, a power cut takes down the whole cluster
+	if len(zones) == 0 || len(zones) == 1 && hasOnlyOneSite(s) { // a power cut takes down the whole cluster
 		site := FailureUnit{Name: wholeSiteName, Kind: KindZone}
 		for _, m := range machines {
 			site.Machines = append(site.Machines, m.Name)
@@ -216,5 +216,5 @@ func nextRelease(kubernetes string) string {
 	return fmt.Sprintf("1.%d.0", release.Minor+1)
 }
 
-// wholeSiteName is the name of the FailureUnit that stands for all machines of a topology with fewer than two zones.
+// wholeSiteName is the name of the FailureUnit that stands for all machines of a topology that has only one site.
 const wholeSiteName = "the whole site"

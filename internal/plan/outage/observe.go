@@ -2,6 +2,7 @@ package outage
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -184,15 +185,20 @@ func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topolo
 		return nil, nil, err
 	}
 	for _, p := range set {
-		fields := source.StructYAMLKeys(reflect.TypeFor[scenario.ClusterSection]())
+		// "from" would name a cluster to copy, but the scenarios of a comparison have a parameter of that name.
+		fields := slices.DeleteFunc(source.StructYAMLKeys(reflect.TypeFor[scenario.ClusterSection]()),
+			func(field string) bool { return field == "from" })
 		_, isSetting := usual.Setting(p.Name)
 		isField := slices.Contains(fields, strings.Split(p.Name, ".")[0])
 		if p.Name == "topology" || !isField && !isSetting {
-			return nil, nil, fmt.Errorf("--set: %q%s, want a field of the cluster other than topology, as disk.fsync, "+
+			return nil, nil, fmt.Errorf("--set: %q%s, want a field of the cluster other than topology and from, as disk.fsync, "+
 				"or a flag, as node-monitor-grace-period", p.Name, source.SuggestClosestWord(p.Name, fields))
 		}
 	}
 	s, err := parseBuiltinScenario("lose", t, slices.Concat(nothingFails, set))
+	if refused, ok := errors.AsType[*scenario.OverrideError](err); ok { // Name only what the user has chosen.
+		refused.Scenario, refused.Overrides, refused.ConcernsSteps = t.Name, scenario.FormatOverrides(set), false
+	}
 	if err != nil {
 		return nil, nil, err
 	}

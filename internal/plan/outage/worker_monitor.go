@@ -106,6 +106,9 @@ func (w *workerNodeMonitor) poll() {
 			overdue++
 		}
 	}
+	if healthy == 0 && !served { // No worker is left to miss a heartbeat, but any would.
+		overdue = 1
+	}
 	w.overdueHeartbeatRatios = append(w.overdueHeartbeatRatios, overdue/max(healthy, 1))
 }
 

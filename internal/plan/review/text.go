@@ -9,6 +9,7 @@ import (
 
 	"ksim/internal/plan/outage"
 	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
 )
 
@@ -45,7 +46,7 @@ func (d *Document) availabilityText(page layout.Page) error {
 	rows := [][]string{{"UNAVAILABLE", "MINUTES A YEAR", "LONGEST OUTAGE", "REQUESTS FAIL UNTIL THE REPAIR OF"}}
 	times := [][]string{{"LATENCY", "WRITE p50", "p90", "p99", "READ p50", "p90", "p99"}}
 	for _, t := range d.Topologies {
-		rows = append(rows, []string{""}, []string{fmt.Sprintf("%s: %d machines", t.Name, t.Machines)})
+		rows = append(rows, []string{""}, []string{t.Name + ": " + story.FormatCountWithNoun(t.Machines, "machine")})
 		for _, l := range downtimeRows(t) {
 			rows = append(rows, []string{"  " + l.Lost, l.Minutes, l.Longest, l.Stopped})
 		}

@@ -89,5 +89,6 @@ func newFakeWorld() *fakeWorld {
 			Members: []truth.EtcdMember{{Name: "cp-1", Up: true, Role: "leader", Term: 4, Commit: 7, Applied: 7}}}}
 }
 
-func (w *fakeWorld) APIBlockage() truth.APIBlockage    { return truth.APIBlockage{} }
-func (w *fakeWorld) EtcdReplacementCause() sim.EventID { return 0 }
+func (w *fakeWorld) APIBlockage() truth.APIBlockage     { return truth.APIBlockage{} }
+func (w *fakeWorld) NodesReachingAPIEndpoint() []string { return nil }
+func (w *fakeWorld) EtcdReplacementCause() sim.EventID  { return 0 }

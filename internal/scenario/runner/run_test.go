@@ -79,8 +79,9 @@ func (c *fakeCluster) LeaseHolder(string) string         { return "cp-1" }
 func (c *fakeCluster) LastNodeHeartbeat(string) sim.Time { return c.kernel.Now() }
 func (c *fakeCluster) Kubelets() []truth.Kubelet         { return nil }
 
-func (c *fakeCluster) APIBlockage() truth.APIBlockage    { return truth.APIBlockage{} }
-func (c *fakeCluster) EtcdReplacementCause() sim.EventID { return 0 }
+func (c *fakeCluster) APIBlockage() truth.APIBlockage     { return truth.APIBlockage{} }
+func (c *fakeCluster) NodesReachingAPIEndpoint() []string { return nil }
+func (c *fakeCluster) EtcdReplacementCause() sim.EventID  { return 0 }
 
 func (c *fakeCluster) APIReady() []truth.APIServerReadiness {
 	return []truth.APIServerReadiness{{Machine: "cp-1", Ready: true}}

@@ -116,7 +116,7 @@ func (f *clusterFrame) machineMenu(r *overviewRow) []menuSection {
 	var maintenance []menuItem
 	node, isNode := f.history.Object(api.Nodes, "", r.name, f.now).(*corev1.Node)
 	if isNode {
-		maintenance = nodeMaintenanceItems(node)
+		maintenance = nodeMaintenanceItems(node, f.runSoFar.Kubernetes)
 	}
 	for _, process := range processes {
 		maintenance = append(maintenance, processMaintenanceItems(r.name, process, isNode)...)
@@ -161,13 +161,17 @@ func (f *clusterFrame) zoneItems(zone string) []menuItem {
 	return []menuItem{submenuItem("its zone "+zone, "cut off or break "+strings.Join(inside, ", "), items)}
 }
 
-// nodeMaintenanceItems returns the commands that cordon or uncordon a node, and that drain it.
-func nodeMaintenanceItems(node *corev1.Node) []menuItem {
+// nodeMaintenanceItems returns the commands that cordon or uncordon a node, and that drain it. version is the cluster's, as in v1.36.
+func nodeMaintenanceItems(node *corev1.Node, version string) []menuItem {
+	volumesFlag := "--delete-emptydir-data"
+	if release, err := api.ParseRelease(version); err == nil && !release.Drain.DeleteEmptyDirData {
+		volumesFlag = "--delete-local-data"
+	}
 	scheduling := commandItem("kubectl cordon "+node.Name, "it gets no new pods; its running pods stay")
 	if node.Spec.Unschedulable {
 		scheduling = commandItem("kubectl uncordon "+node.Name, "allow new pods on it again")
 	}
-	drain := commandItem("kubectl drain "+node.Name+" --ignore-daemonsets --delete-emptydir-data",
+	drain := commandItem("kubectl drain "+node.Name+" --ignore-daemonsets "+volumesFlag,
 		"cordon it and evict its pods, so that it can be powered off")
 	return []menuItem{scheduling, drain}
 }

@@ -48,6 +48,9 @@ type ActualClusterState interface {
 	// APIBlockage returns no obstacles if kubectl on the admin machine or the kubelet of a worker could open a connection to a ready API
 	// server. Otherwise it returns what blocks one of them. Callers must poll it: no change counter tracks all of its inputs.
 	APIBlockage() APIBlockage
+	// NodesReachingAPIEndpoint returns the running nodes that could open a connection to a ready API server at the cluster's shared
+	// endpoint, which is the address that kube-proxy uses. On all other nodes, Services keep the endpoints that they have.
+	NodesReachingAPIEndpoint() []string
 }
 
 // APIBlockage describes why a client cannot connect to the API.
