@@ -22,6 +22,7 @@ func TestSuggestedFixRepairsCluster(t *testing.T) {
 		{"", "fault crash worker-1", "2m", "fault start worker-1", true},
 		{"", "fault crash cp-1 cp-2", "50s", "fault start cp-1 cp-2", false},
 		{"", "fault pause etcd@cp-2 etcd@cp-3 --for 60s", "10s", "", true},
+		{"", "kubectl create deployment crashes --image busybox -- sh -c 'sleep 30; exit 1'", "170s", "", true}, // no repair lasts
 		{"", "fault isolate zone/a", "2m", "fault heal", false},
 		{"", "fault slow-disk etcd/leader 2s", "20s", "fault heal", false},
 		{"", "ssh worker-1 systemctl stop kubelet", "1m", "ssh worker-1 systemctl start kubelet", false},

@@ -340,7 +340,7 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 				"Press a: fault start worker-1 lb-1."},
 		{"fault crash cp-1; fault start cp-1", "0:10",
 			"cp-1 is booting until 0:29: etcd has 2 of 3 members and cannot lose another."},
-		{"kubectl delete service web", "0:20", "All requests from users are failing: no such Service."},
+		{"kubectl delete service web", "0:20", "All requests from users are failing after kubectl delete service web."},
 	} {
 		if i%6 > 0 && !thorough.FullSuiteEnabled() {
 			continue

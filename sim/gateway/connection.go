@@ -226,8 +226,8 @@ type UserAction struct {
 const minGapBetweenUserActions = 5 * time.Second
 
 // TraceMutatingRequest emits a trace event for a mutating request and makes it the cause of what follows. request is a short
-// description, such as "delete pod/default/web".
-func (c *Call) TraceMutatingRequest(request string) {
+// description, such as "delete pod/default/web". If the request fails, the caller passes the returned event to TraceFailedRequest.
+func (c *Call) TraceMutatingRequest(request string) sim.EventID {
 	e := sim.Event{Level: sim.LevelFault, Reason: "ClientRequest", Object: "client/" + c.ClientProgramName(), Message: request,
 		Name: c.ClientProgramName() + ": " + request}
 	conn, kernel := c.connection, c.scope.Kernel()
@@ -240,5 +240,15 @@ func (c *Call) TraceMutatingRequest(request string) {
 		conn.userActionStartEvent = id
 		conn.clients.UserActions = append(conn.clients.UserActions, UserAction{c.ClientMessage, e.Name})
 	}
+	conn.clients.MutatingRequestCount++
 	kernel.SetCause(id)
+	return id
+}
+
+// TraceFailedRequest records that the request with the given trace event was answered with an error. It does nothing if request is 0.
+func (c *Call) TraceFailedRequest(request sim.EventID, err error) {
+	if request != 0 {
+		c.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "ClientRequestFailed", Object: "client/" + c.ClientProgramName(),
+			Cause: request, Message: err.Error()})
+	}
 }

@@ -129,6 +129,8 @@ type Clients struct {
 	// Transport receives the responses. It is nil if they are discarded, as in a replay.
 	Transport   ClientTransport
 	UserActions []UserAction // the user actions so far, oldest first
+	// MutatingRequestCount is how many requests have tried to change something. One UserAction can have many.
+	MutatingRequestCount int
 	// ToExternalURL, if not nil, translates a simulated URL to one that real clients can reach. It is used only in responses.
 	ToExternalURL func(simulated string) string
 	// PortKeys holds the credentials of the host's TCP ports that real clients connect to. It is nil if no such ports are open.

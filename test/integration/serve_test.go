@@ -485,3 +485,44 @@ func TestJobDeletedWithoutAPolicyLeavesItsPods(t *testing.T) {
 	assert.Contains(t, pods, "pod/raw-")
 	assert.NotContains(t, pods, "pod/usual-")
 }
+
+func TestEveryWriteOfAClientIsJournaledAndEndsAPausedForecast(t *testing.T) {
+	l := newServedSession(t)
+	c, f := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim"), l.session
+	l.serveDuringClientCall(func() { c.mustDo(t, "POST", configMapsPath, configMap("first", "")) })
+	journalWrites := 0
+	f.KeepJournal(func() { journalWrites++ })
+	finishForecast := func() {
+		for !f.PrecomputeWhileIdle(f.Now(), func() bool { return false }) {
+			continue
+		}
+	}
+	finishForecast()
+
+	l.serveDuringClientCall(func() { c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 4}}`) })
+	require.Len(t, f.ConnectedClients().UserActions, 1, "both writes belong to one action")
+	f.UpdateJournal()
+	assert.Positive(t, journalWrites)
+	finishForecast()
+	assert.Nil(t, f.Forecast(), "the future is exact again")
+}
+
+func TestTimelineSaysWhichRequestsOfAClientFailed(t *testing.T) {
+	l := newServedSession(t)
+	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+	l.serveDuringClientCall(func() {
+		for _, name := range []string{"a", "a", "b", "b", "c"} {
+			_, _ = c.do(t.Context(), "POST", configMapsPath, configMap(name, "")) // some are meant to fail
+		}
+	})
+	var lines []string
+	for _, entry := range story.BuildTimeline(l.session.Report()) {
+		for _, line := range entry.Lines {
+			lines = append(lines, line.Text)
+		}
+	}
+	assert.Contains(t, strings.Join(lines, "\n"), `and create configmap/default/a
+that failed: configmaps "a" already exists
+and create configmap/default/b
+and 2 more changes, of which 1 failed`)
+}

@@ -134,9 +134,10 @@ func (r *InteractiveRun) EtcdRevision() int64 { return r.run.Cluster.World().Etc
 // request shifts the run slightly. Simulating the future again each time is too expensive, so it is kept as a forecast
 // for a few seconds, unless a client starts a write.
 type forecastState struct {
-	startedAt           time.Duration    // the time at which the forecast run was started
-	clientWritesAtStart int              // the number of writes that real clients had started at startedAt
-	previous            *story.RunRecord // the previous forecast, used until the next one is ready; nil if there is none
+	startedAt            time.Duration    // the time at which the forecast run was started
+	clientActionsAtStart int              // the number of gateway.UserAction values at startedAt
+	clientWritesAtStart  int              // the number of writes that real clients had started at startedAt
+	previous             *story.RunRecord // the previous forecast, used until the next one is ready; nil if there is none
 }
 
 // forecastIncludesAllActions reports whether the forecast run includes every action so far, including those of real clients.
@@ -148,11 +149,13 @@ func (s *Session) forecastIncludesAllActions() bool {
 func (s *Session) dropStaleForecast() {
 	// recent is how long a forecast is kept even though it lacks the latest requests from real clients. A heuristic: five Lease renewals.
 	const recent = 10 * time.Second
+	// While the clock stands still, a forecast never gets too old, so any write ends it.
+	hasMissedWrite := !s.ClockRunning && s.forecastState.clientWritesAtStart != s.clientWriteCount()
 	switch {
 	case s.forecastRun == nil || s.forecastIncludesAllActions():
-	case s.forecastState.clientWritesAtStart != len(s.ConnectedClients().UserActions):
+	case s.forecastState.clientActionsAtStart != len(s.ConnectedClients().UserActions):
 		s.invalidateForecast()
-	case s.resumeBackgroundWork == nil && s.Now()-s.forecastState.startedAt > recent:
+	case s.resumeBackgroundWork == nil && (hasMissedWrite || s.Now()-s.forecastState.startedAt > recent):
 		s.forecastRun.close()
 		s.forecastRun, s.forecastState.previous = nil, s.forecastRun.cachedReport
 	}

@@ -169,6 +169,7 @@ func (r *InteractiveRun) resultSoFar() *runner.Result {
 	now := r.Now()
 	whole.Duration = runner.Seconds(now)
 	whole.Unmodeled = r.Notices()
+	whole.LastFaultEnd += passed
 	for i := range whole.Steps {
 		s := &whole.Steps[i]
 		s.T += passed

@@ -81,7 +81,9 @@ func (s *Session) isLargeCluster() bool {
 
 func (s *Session) precomputeForecastAndAdvice(at time.Duration) {
 	if s.forecastRun == nil {
-		s.forecastState.startedAt, s.forecastState.clientWritesAtStart = s.Now(), len(s.ConnectedClients().UserActions)
+		s.forecastState.startedAt = s.Now()
+		s.forecastState.clientActionsAtStart = len(s.ConnectedClients().UserActions)
+		s.forecastState.clientWritesAtStart = s.clientWriteCount()
 		s.forecastRun = s.replayRunUpTo(s.Actions, s.Now())
 	}
 	for _, ahead := range forecastHorizons {
@@ -205,7 +207,7 @@ func (s *Session) earliestRepairSuccessTime() (last time.Duration) {
 }
 
 // tryRepair replays the session up to now in a separate simulation, and runs the repair command there. The simulation lasts at least until
-// minEnd, and stops once the cluster has recovered or after maxDuration.
+// minEnd, and stops once the cluster has recovered or after maxDuration. A recovery that does not last counts as none.
 func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duration) *repairTrial {
 	r := s.replay(nil, s.Actions, now)
 	defer r.close()
@@ -225,9 +227,21 @@ func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duratio
 				t.FullyStableSince = story.NeverTime
 			}
 			t.leavesBackgroundProblems = len(story.BackgroundProblems(seen)) > 0
+			if recovered && relapses(r, t.FullyStableSince) {
+				t.RecoveryTimes = story.MeasureRecovery(s.forecastRun.cachedReport) // no better than doing nothing
+			}
 			return t
 		}
 	}
+}
+
+// relapses advances a run that has been healthy since the given time, and reports whether a problem appears again.
+func relapses(r *InteractiveRun, healthySince time.Duration) bool {
+	// watchTime is how long a recovery must last. A heuristic: a new pod of a program that keeps crashing usually fails sooner, and
+	// each minute makes the advice slower.
+	const watchTime = 2 * time.Minute
+	r.Advance(r.Now()+watchTime, neverStopCondition)
+	return story.MeasureRecovery(r.Report()).FullyStableSince > healthySince
 }
 
 // sortKey returns a key for ranking simulated repairs; a lexicographically smaller key is better. The recovery of user requests matters

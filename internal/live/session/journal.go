@@ -61,7 +61,7 @@ func (s *Session) clientWriteCount() int {
 	if s.clientActionCount == 0 {
 		return 0
 	}
-	return len(s.ConnectedClients().UserActions)
+	return s.ConnectedClients().MutatingRequestCount
 }
 
 // KeepJournal makes UpdateJournal call write whenever the session has changed from now on.

@@ -224,6 +224,9 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 	if e.Reason == "SuccessfulCreate" || e.Reason == "SuccessfulDelete" {
 		about = e.Related
 	}
+	if about == "" { // The event is about a Job or a PersistentVolumeClaim. The pods that follow have their own entries.
+		return 0, "", ""
+	}
 	name, predicate = objectBaseName(about), expandWordingPlaceholders(p.Next, e)
 	switch objectKind(about) {
 	case "pod":

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"sync"
 	"time"
 
 	"ksim/internal/scenario"
@@ -67,8 +68,11 @@ func BuildTimeline(run *RunRecord) []TimelineEntry {
 	}
 	sortTimelineEntries(run, scenes)
 	scenes = mergeSimilarEntries(m, summarizeLargeEventGroups(m, scenes))
+	requestErrors := sync.OnceValue(run.errorsOfClientRequests)
 	for _, s := range scenes {
-		if s.Act {
+		if s.Act && len(s.events) > 0 && s.events[0].Reason == "ClientRequest" {
+			s.Lines = append(s.Lines, describeClientRequests(s.events, requestErrors())...)
+		} else if s.Act {
 			s.Lines = append(s.Lines, describeAffectedMachines(s)...)
 			if run.Unjudged {
 				setHeadlineFromFault(s)
@@ -535,6 +539,8 @@ func (s *stepTimelineEntries) attachEventToStep(e *sim.Event, t time.Duration) b
 		}
 		s.byEvent[e.Seq] = act
 		return true
+	case e.Reason == "ClientRequestFailed": // describeClientRequests shows it below the request
+		return true
 	case e.Reason == "ClientRequest" && s.byEvent[e.Since] != nil:
 		act = s.byEvent[e.Since]
 	case e.Reason == "ClientRequest":
@@ -565,9 +571,6 @@ const faultAttributionWindow = time.Second
 // describeAffectedMachines lists the machines that a command affected, if the command does not name them, as in "fault crash
 // etcd/leader". Machines with the same fault share a line.
 func describeAffectedMachines(act *TimelineEntry) []Line {
-	if n := len(act.events); n > 1 && act.events[0].Reason == "ClientRequest" {
-		return []Line{{ToneDetail, "and " + FormatCountWithNoun(n-1, "more change")}}
-	}
 	words := strings.FieldsFunc(act.Step.Command, func(r rune) bool { return strings.ContainsRune(" ,;\n", r) })
 	unnamed := func(e *sim.Event) bool { return isMachineFault(e) && !slices.Contains(words, objectBaseName(e.Object)) }
 	if !slices.ContainsFunc(act.events, unnamed) {

@@ -603,7 +603,8 @@ func (r *ScenarioRun) finishInterrupted() *Result {
 func (r *ScenarioRun) PartialResult() *Result {
 	now := r.Now()
 	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.KubernetesVersion,
-		Duration: Seconds(now), Verdict: VerdictUndecided, MissingPods: r.missingPods, StartupBacklog: r.startupBacklog}
+		Duration: Seconds(now), Verdict: VerdictUndecided, MissingPods: r.missingPods, StartupBacklog: r.startupBacklog,
+		LastFaultEnd: r.Cluster.Faults().LastFaultEndTime().Sub(r.Start)}
 	for _, step := range r.steps.started {
 		result.Steps = append(result.Steps, step.result)
 	}

@@ -142,10 +142,9 @@ func (p *trafficProbe) isUnreachable(to *hardware.Machine) bool {
 	return isTooSlow || !from.Datacenter().CanReach(from, to) || !from.Datacenter().CanReach(to, from)
 }
 
-// recentDeletionOf returns the trace event that deleted an object since the probe's previous request, or 0 if there is none.
-func (p *trafficProbe) recentDeletionOf(object api.Object) sim.EventID {
-	name, now := api.TraceObjectName(object), p.run.Kernel.Now()
-	return p.lastEventBetween(now.Add(-p.interval()), now, func(e sim.Event) bool { return e.Reason == "Deleted" && e.Object == name })
+// deletionOf returns the trace event that last deleted the object with the given trace name since a time, or 0 if there is none.
+func (p *trafficProbe) deletionOf(name string, since sim.Time) sim.EventID {
+	return p.lastEventBetween(since, p.run.Kernel.Now(), func(e sim.Event) bool { return e.Reason == "Deleted" && e.Object == name })
 }
 
 // lastEventBetween returns the last matching trace event between two times, both included, or 0 if there is none.

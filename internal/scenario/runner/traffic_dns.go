@@ -20,6 +20,9 @@ func (p *trafficProbe) resolveService() {
 	old, oldAddress := p.service, p.address
 	p.service = p.serviceKnownToDNS()
 	p.updateAddress()
+	if p.service == nil && old == nil && p.serviceChangeEvent == 0 { // It may have been deleted before the probe's first request.
+		p.serviceChangeEvent = p.deletionOf(api.TraceNameForResource(api.Services, p.target.Namespace, p.target.Name), p.run.Start)
+	}
 	if isSameServiceVersion(p.service, old) {
 		return
 	}
@@ -27,7 +30,7 @@ func (p *trafficProbe) resolveService() {
 	if p.service != nil {
 		p.serviceChangeEvent = api.TraceEventOfWrite(p.run.Kernel, p.service)
 	} else {
-		p.serviceChangeEvent = p.recentDeletionOf(old)
+		p.serviceChangeEvent = p.deletionOf(api.TraceObjectName(old), p.run.Kernel.Now().Add(-p.interval()))
 	}
 	replaced := p.run.actualClusterState.EtcdReplacementCause()
 	if replaced <= max(previousChange, p.serviceChangeEvent) {

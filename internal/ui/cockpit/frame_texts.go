@@ -170,12 +170,14 @@ func (f *clusterFrame) buildUpcomingEvents() {
 		return
 	}
 	steps := slices.ContainsFunc(f.upcomingEvents, func(c story.ForecastEntry) bool { return c.Act })
+	result := f.runIncludingFuture.Result
+	mayReturn := result != nil && result.LastFaultEnd > f.runIncludingFuture.Duration // a reboot or pause ends after the forecast
 	now := slices.Concat(f.faultEffects, f.faults)
 	off := func(t *story.Problem) bool { return t.Fault.Kind == hardware.FaultPoweredOff }
 	effects, faults := story.Diagnose(f.runIncludingFuture, f.runIncludingFuture, !f.drill.HidesRootCauses())
 	for _, t := range append(effects, faults...) {
 		why := "unresolved after " + story.FormatDuration(timeAhead.Truncate(time.Minute))
-		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
+		if !steps && !mayReturn && (off(t) || slices.ContainsFunc(t.Causes, off)) {
 			why = "until you fix it"
 		}
 		// a problem that starts later already has its own forecast entry

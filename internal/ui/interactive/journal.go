@@ -118,6 +118,9 @@ func keepScenarioJournal(s *cli.Streams, f *session.Session, subcommand, savePat
 	if command := j.file.UnfinishedSessionCommand(); command != "" {
 		j.previousEndedAbnormally = true
 		s.PrintNote("Your last session was cut off. This is a new one. To continue the other:  %s", command)
+		if len(f.UpcomingSteps()) > 0 {
+			s.PrintNote("That keeps only what had happened by then. Steps of the scenario that had not started will not run.")
+		}
 	}
 	if session.IsSavedSessionWithInput(savePath) {
 		s.PrintNote("warning: --save: %[1]s holds an earlier session, which your first command or request replaces. "+

@@ -122,11 +122,14 @@ func (c *grpcCall) serve(p *sim.Proc) error {
 			return err
 		}
 	}
+	var traceEvent sim.EventID
 	if change := describeMutation(request); change != "" {
-		c.TraceMutatingRequest(change)
+		traceEvent = c.TraceMutatingRequest(change)
 	}
 	response, err := c.member.Do(p, c.metadata, request)
-	if err == nil && c.HasRealClient() {
+	if err != nil {
+		c.TraceFailedRequest(traceEvent, err)
+	} else if c.HasRealClient() {
 		c.respond(response)
 	}
 	return err

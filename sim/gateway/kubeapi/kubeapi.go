@@ -115,14 +115,18 @@ func (e *httpExchange) serve() (err error) {
 	if err := e.readBody(); err != nil {
 		return err
 	}
-	e.traceMutatingRequest()
+	traceEvent := e.traceMutatingRequest()
 	e.request.ManagedFields = e.format.convertToKind != kindTable || e.call.Method != "GET"
 	resp, err := e.sendToAPIServer(e.request)
 	if err != nil {
+		e.call.TraceFailedRequest(traceEvent, err)
 		return err
 	}
 	if e.request.Verb == api.Create && resp.Object != nil {
 		e.addWarnings(e.imageRegistry.SimulationWarningsFor(resp.Object)...)
+		if !e.request.DryRun {
+			containerd.ReportUnsimulatedPrograms(e.ClientProcess.Machine(), resp.Object)
+		}
 	}
 	return e.writeResponse(resp)
 }
@@ -235,11 +239,12 @@ func (e *httpExchange) sendToAPIServer(r *api.Request) (*api.Response, error) {
 	return resp, nil
 }
 
-// traceMutatingRequest emits a trace event for a mutating request and makes it the cause of what follows.
-func (e *httpExchange) traceMutatingRequest() {
+// traceMutatingRequest emits a trace event for a mutating request and makes it the cause of what follows. It returns the event, or 0
+// for a request that changes nothing.
+func (e *httpExchange) traceMutatingRequest() sim.EventID {
 	r := e.request
 	if r.Verb == api.Get || r.Verb == api.List || r.DryRun || r.Resource.IsReviewKind {
-		return
+		return 0
 	}
 	name := r.Name
 	if name == "" && r.Object != nil {
@@ -249,7 +254,7 @@ func (e *httpExchange) traceMutatingRequest() {
 	if r.Subresource != "" {
 		text += " (" + r.Subresource + ")"
 	}
-	e.call.TraceMutatingRequest(text)
+	return e.call.TraceMutatingRequest(text)
 }
 
 // warnIfDeprecated adds a warning if the request uses a deprecated API version.

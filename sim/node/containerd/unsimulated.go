@@ -12,6 +12,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 
 	"ksim/sim/api"
+	"ksim/sim/hardware"
 	"ksim/sim/node/containerd/images"
 	"ksim/sim/userland/bash"
 	"ksim/sim/userland/coreutils"
@@ -167,14 +168,30 @@ func isInitOrJobContainer(pod *corev1.Pod, name string) bool {
 	return slices.ContainsFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Job" })
 }
 
+// ReportUnsimulatedPrograms gives a notice for each container of an object whose program ksim does not run. m is the machine of the client
+// that has written the object. Each notice has the text of a warning of SimulationWarningsFor.
+func ReportUnsimulatedPrograms(m *hardware.Machine, obj api.Object) {
+	for _, warning := range unsimulatedProgramsOf(obj) {
+		m.ReportUnmodeled(warning, "")
+	}
+}
+
+func unsimulatedProgramsOf(obj api.Object) []string {
+	t := api.PodTemplateOf(obj)
+	if t == nil {
+		return nil
+	}
+	res := api.ResourceOf(obj)
+	return UnsimulatedProgramWarnings(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
+}
+
 // SimulationWarningsFor returns warnings about the containers in a new object that ksim simulates only partially.
 func (r *ImageRegistry) SimulationWarningsFor(obj api.Object) []string {
 	t := api.PodTemplateOf(obj)
 	if t == nil {
 		return nil
 	}
-	res := api.ResourceOf(obj)
-	list := UnsimulatedProgramWarnings(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
+	list := unsimulatedProgramsOf(obj)
 	for _, image := range UnmodeledServerImages(t.Annotations, &t.Spec) {
 		if r.MarkImageWarned(image) {
 			list = append(list, UnmodeledServerWarning(image))

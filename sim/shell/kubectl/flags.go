@@ -19,6 +19,7 @@ import (
 	"ksim/sim/api/route"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/kubectl/usage"
 	"ksim/sim/userland/program"
@@ -368,6 +369,9 @@ func (k *kubectl) sendRequest(r *api.Request) (*api.Response, error) {
 		k.warnFromServer(resp.Warnings...)
 		if r.Verb == api.Create {
 			k.warn(admin.ClusterOf(k.Env).Registry().SimulationWarningsFor(r.Object)...)
+			if !r.DryRun {
+				containerd.ReportUnsimulatedPrograms(k.Env.Machine, r.Object)
+			}
 		}
 	}
 	return resp, err
