@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
@@ -17,6 +18,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/node/containerd"
 )
 
 // Object is a Kubernetes object. A built-in kind is a pointer to its type in k8s.io/api, such as *corev1.Pod. A custom
@@ -29,6 +31,7 @@ type Object interface {
 // Client sends the requests of a [Controller] to a simulated API server. It is valid only during the call of Reconcile
 // that received it. It has no cache and no rate limit: each method sends a request and waits for the answer in virtual
 // time. Objects are copied in both directions, so the caller may change them.
+// Of the subresources, it supports only status, so it cannot bind or evict pods.
 //
 // Errors from the API server can be examined with k8s.io/apimachinery/pkg/api/errors, as in IsNotFound and IsConflict.
 // After an error of the network, a write may or may not have happened.
@@ -50,6 +53,11 @@ func (c *Client) Get(key types.NamespacedName, obj Object) error {
 // List returns the objects that have the same type and kind as example and match the selector. An empty namespace means
 // all namespaces, and a nil selector matches everything.
 func (c *Client) List(example Object, namespace string, selector labels.Selector) ([]Object, error) {
+	if selector != nil {
+		if _, err := labels.Parse(selector.String()); err != nil { // A real API server gets the selector as text.
+			return nil, apierrors.NewBadRequest(err.Error())
+		}
+	}
 	response, err := c.sendRequest(example, &api.Request{Verb: api.List, Namespace: namespace, LabelSelector: selector})
 	if err != nil {
 		return nil, err
@@ -66,7 +74,7 @@ func (c *Client) List(example Object, namespace string, selector labels.Selector
 func (c *Client) Create(obj Object) error { return c.sendWriteRequest(api.Create, "", obj) }
 
 // Update replaces the stored object with obj, and overwrites obj with the result. It fails with a conflict if obj's
-// resourceVersion is out of date.
+// resourceVersion is out of date. A changed spec gives the same notices about programs as in Create.
 func (c *Client) Update(obj Object) error { return c.sendWriteRequest(api.Update, "", obj) }
 
 // UpdateStatus is like Update for the status subresource.
@@ -112,6 +120,8 @@ func (c *Client) sendWriteRequest(verb api.Verb, subresource string, obj Object)
 		for _, warning := range c.controller.images.SimulationWarningsFor(response.Object) {
 			c.controller.process.ReportUnmodeled(warning, "")
 		}
+	} else if response.Object.GetGeneration() > obj.GetGeneration() { // the spec has changed
+		containerd.ReportUnsimulatedPrograms(c.controller.process.Machine(), response.Object)
 	}
 	deepCopyInto(obj, response.Object)
 	return nil
@@ -172,6 +182,10 @@ func builtinResource(obj Object) (*api.Resource, error) {
 	if _, ok := obj.(*unstructured.Unstructured); !ok {
 		if resource := api.ResourceByKind(reflect.Indirect(reflect.ValueOf(obj)).Type().Name()); resource != nil {
 			return nil, wrongVersionError(resource)
+		}
+		if strings.HasPrefix(reflect.Indirect(reflect.ValueOf(obj)).Type().PkgPath(), "k8s.io/api/") {
+			return nil, fmt.Errorf("a Controller cannot use the type %T: it supports only the kinds that ksim stores, "+
+				"and no subresource other than status", obj)
 		}
 		return nil, fmt.Errorf("the type %T is unknown to ksim: for a custom resource, use an *unstructured.Unstructured", obj)
 	}

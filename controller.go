@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -115,7 +117,19 @@ func checkWatchedKind(obj Object) error {
 	if obj.GetNamespace() != "" || obj.GetName() != "" || len(obj.GetLabels()) > 0 {
 		return errors.New("the object must have no namespace, name or labels, because all objects of its kind are watched; filter in Reconcile")
 	}
+	if !hasOnlyKind(obj) {
+		return errors.New("the object must be empty, because all objects of its kind are watched; filter in Reconcile")
+	}
 	return nil
+}
+
+// hasOnlyKind reports whether no field of obj is set other than its apiVersion and kind.
+func hasOnlyKind(obj Object) bool {
+	empty := reflect.New(reflect.TypeOf(obj).Elem()).Interface().(Object)
+	if kind := obj.GetObjectKind().GroupVersionKind(); !kind.Empty() {
+		empty.GetObjectKind().SetGroupVersionKind(kind)
+	}
+	return equality.Semantic.DeepEqual(obj, empty)
 }
 
 func (c Controller) machineName() string { return cmp.Or(c.Machine, spec.AdminMachineName) }
@@ -339,6 +353,7 @@ func (c *controllerProcess) recordListResult(resource *api.Resource, err error) 
 		delete(c.status.removedKinds, kind)
 	case api.IsNotFound(err):
 		c.status.removedKinds[kind] = true
+		c.customResources = nil // The kind may come back with another scope.
 		c.reportWatchError(fmt.Errorf("failed to list %s: %w", kind, err))
 	}
 }

@@ -310,6 +310,30 @@ func TestAControllersJobThatIsNotSimulatedGivesANotice(t *testing.T) {
 	assert.Contains(t, notices[0].What, "ksim does not run migrate")
 }
 
+func TestAnUpdateToAProgramThatIsNotSimulatedGivesANotice(t *testing.T) {
+	cluster, use := startWithClient(t)
+	cronJob := &batchv1.CronJob{Namespace: "default", Name: "nightly", Spec: batchv1.CronJobSpec{Schedule: "@daily"}}
+	cronJob.Spec.JobTemplate.Spec.Template.Spec = corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever,
+		Containers: []corev1.Container{{Name: "main", Image: "busybox", Command: []string{"true"}}}}
+	use(func(c *ksim.Client) {
+		assert.NoError(t, c.Create(cronJob))
+		cronJob.Spec.JobTemplate.Spec.Template.Spec.Containers[0].Command = []string{"/migrate"}
+		assert.NoError(t, c.Update(cronJob))
+	})
+	notices, err := cluster.Unmodeled()
+	require.NoError(t, err)
+	require.Len(t, notices, 1)
+	assert.Contains(t, notices[0].What, "ksim does not run migrate")
+}
+
+func TestAnInvalidSelectorIsRefused(t *testing.T) {
+	_, use := startWithClient(t)
+	use(func(c *ksim.Client) {
+		_, err := c.List(&corev1.Pod{}, "", labels.SelectorFromValidatedSet(labels.Set{"a": "bad value!"}))
+		assert.True(t, apierrors.IsBadRequest(err), "%v", err)
+	})
+}
+
 func namedWidget(name string) *unstructured.Unstructured {
 	widget := unstructuredOf("example.com/v1", "Widget")
 	widget.SetNamespace("default")
@@ -450,6 +474,8 @@ func TestInvalidControllersAreRefused(t *testing.T) {
 		{"only in the version autoscaling/v2", func(c *ksim.Controller) { c.For = unstructuredOf("autoscaling/v1", "HorizontalPodAutoscaler") }},
 		{`no kind "Deploymnt"`, func(c *ksim.Controller) { c.For = unstructuredOf("apps/v1", "Deploymnt") }},
 		{"no namespace", func(c *ksim.Controller) { c.For.SetNamespace("shop") }},
+		{"must be empty", func(c *ksim.Controller) { c.For = &corev1.Pod{Spec: corev1.PodSpec{NodeName: "worker-1"}} }},
+		{"no subresource other than status", func(c *ksim.Controller) { c.For = &corev1.Binding{} }},
 		{"duplicate name", func(*ksim.Controller) {}},
 	} {
 		controller := secretController()

@@ -240,7 +240,8 @@ func (c *Cluster) Setenv() {
 // returns its output. The test fails if the exit status is not 0. The scenario's steps continue in the meantime.
 //
 // Commands and steps share one shell, including its variables. If one of them starts while another is running, the earlier one moves
-// to the background, and its changes to that shell are lost.
+// to the background, and its changes to that shell are lost. A later step that needs one of its variables gives a notice. After a step
+// that is a bare ssh, commands run on that machine, too.
 //
 // Run has no time limit. Wrap a command that never ends in timeout, as in "timeout 30 kubectl get pods -w".
 func (c *Cluster) Run(command string) string {

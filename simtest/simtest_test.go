@@ -160,3 +160,29 @@ func TestAWorkloadThatIsNotUpIsLogged(t *testing.T) {
 	logs, _ := runRecorded(t, Options{Scenario: file}, "true")
 	assert.Contains(t, logs, `serviceaccount "typo" not found`)
 }
+
+func TestStepsStayOnTheMachineThatAnEarlierStepLoggedInTo(t *testing.T) {
+	file := writeScenario(t, "steps: [{at: 10s, run: ssh worker-1}, {at: 20s, run: hostname, output: worker-1}]")
+	_, errors := runRecorded(t, Options{Scenario: file, Strict: true}, "wait 30s")
+	assert.Empty(t, errors)
+}
+
+func TestAStepThatMissesAVariableOfAnEarlierOneGivesANotice(t *testing.T) {
+	file := writeScenario(t, "steps: [{name: pick, at: 10s, run: N=worker-1}, {at: 20s, run: 'for n in $N; do fault crash $n; done'}]")
+	logs, _ := runRecorded(t, Options{Scenario: file}, "wait 30s")
+	assert.NotContains(t, logs, "$N")
+
+	recorder := &recordingTest{}
+	t.Run("logged in elsewhere", func(t *testing.T) {
+		recorder.TB = t
+		c := Start(recorder, Options{Scenario: file, Speed: OnDemand})
+		c.Run("ssh cp-1")
+		c.Run("wait 30s")
+	})
+	assert.Contains(t, strings.Join(recorder.logs, "\n"), `later steps do not see $N, which the step "pick" has set`)
+}
+
+func TestAProgramThatIsNotSimulatedFailsAStrictTest(t *testing.T) {
+	_, errors := runRecorded(t, Options{Strict: true}, "kubectl create job m --image=example.com/migrate -- /migrate")
+	assert.Contains(t, errors, "ksim does not run migrate")
+}

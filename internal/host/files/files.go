@@ -19,6 +19,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -190,10 +191,11 @@ func ReadFS(folder fs.FS, name string, maxBytes int64) ([]byte, error) {
 	}
 	switch {
 	case info.IsDir():
-		if folder, err = fs.Sub(folder, name); err != nil {
+		inside, err := fs.Sub(folder, name)
+		if err != nil {
 			return nil, err
 		}
-		return readDirectory(folder)
+		return readDirectory(subfolder{FS: inside, parent: folder, name: name})
 	case !info.Mode().IsRegular():
 		return nil, errors.New("not an ordinary file")
 	}
@@ -209,6 +211,18 @@ func ReadFS(folder fs.FS, name string, maxBytes int64) ([]byte, error) {
 		return nil, tooLargeError(info.Size(), maxBytes)
 	}
 	return ReadText(from, maxBytes)
+}
+
+// subfolder adds Stat to the result of fs.Sub. Without it, fs.Stat opens the file, which blocks for a named pipe.
+type subfolder struct {
+	fs.FS
+	parent fs.FS
+	name   string
+}
+
+// Stat implements fs.StatFS.
+func (s subfolder) Stat(name string) (fs.FileInfo, error) {
+	return fs.Stat(s.parent, path.Join(s.name, name))
 }
 
 func tooLargeError(size, maxBytes int64) error {

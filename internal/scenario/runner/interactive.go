@@ -248,6 +248,7 @@ type InteractiveCommand struct {
 // scheduled.
 func (r *ScenarioRun) TypeCommand(command string) *InteractiveCommand {
 	r.steps.moveStepToBackground()
+	r.noteLoginOfSteps()
 	typed := r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command, Exit: scenario.ExpectedExit{Any: true}})
 	r.steps.userTypedStepIndexes = append(r.steps.userTypedStepIndexes, typed.stepIndex)
 	return typed

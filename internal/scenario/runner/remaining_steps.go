@@ -21,13 +21,18 @@ type remainingSteps struct {
 	delayStart           time.Duration       // the time from which the delay of steps[0] counts, if there is no previous step
 	conditionHolds       func() bool         // evaluates the "when" condition of steps[0]; nil until the wait for it has started
 	conditionDeadline    time.Duration       // the time at which the wait for the condition times out
+	// machine is where the scenario's steps are logged in: admin, unless one of them was a bare ssh.
+	machine string
+	// lostVariables holds the shell variables that were set by steps that ksim has put in the background, and the names of those steps.
+	lostVariables map[string]string
 }
 
 // deferRemainingSteps sets the scenario's remaining steps aside so that the user can type commands.
 func (r *ScenarioRun) deferRemainingSteps() {
 	q := r.steps
 	if r.deferredSteps == nil {
-		r.deferredSteps = &remainingSteps{steps: slices.Clone(r.Scenario.Steps[q.next:])}
+		r.deferredSteps = &remainingSteps{steps: slices.Clone(r.Scenario.Steps[q.next:]), machine: spec.AdminMachineName,
+			lostVariables: map[string]string{}}
 		if n := len(q.started); n > 0 {
 			r.deferredSteps.previous, r.deferredSteps.previousInBackground = &InteractiveCommand{run: r, stepIndex: q.started[n-1].index},
 				q.started[n-1].Background
@@ -35,6 +40,20 @@ func (r *ScenarioRun) deferRemainingSteps() {
 		q.dropRemaining()
 	}
 	q.moveStepToBackground()
+	r.noteLoginOfSteps()
+}
+
+// noteLoginOfSteps records on which machine the shared shell is, if a step of the scenario was the last to use it. Call it before the next
+// step or typed command starts, and after a running one has been moved to the background.
+func (r *ScenarioRun) noteLoginOfSteps() {
+	if r.deferredSteps == nil || len(r.steps.started) == 0 {
+		return
+	}
+	last := r.steps.started[len(r.steps.started)-1]
+	isFirstCommand := len(r.steps.userTypedStepIndexes) == 0
+	if isFirstCommand || !last.Background && last.Machine == "" && !slices.Contains(r.steps.userTypedStepIndexes, last.index) {
+		r.deferredSteps.machine, _ = r.ShellSession(spec.AdminMachineName).CurrentMachineAndDir()
+	}
 }
 
 // SetRunRemainingSteps controls whether the scenario's remaining steps run alongside the user's commands. When enabled,
@@ -146,6 +165,8 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 		return true
 	}
 	r.steps.moveStepToBackground()
+	r.noteLoginOfSteps()
+	r.reportLostShellState(s.Run)
 	t.previousInBackground = s.Background
 	if !r.options.CheckRemainingSteps {
 		s.Exit = scenario.ExpectedExit{Any: true}
@@ -156,8 +177,8 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	s.Timeout = nil
 	session := r.ShellSession(spec.AdminMachineName)
 	// use a separate shell so that the user stays logged in to their machine
-	if machine, _ := session.CurrentMachineAndDir(); s.Machine == "" && machine != spec.AdminMachineName {
-		s.Machine, s.Background = spec.AdminMachineName, true
+	if machine, _ := session.CurrentMachineAndDir(); s.Machine == "" && machine != t.machine {
+		s.Machine, s.Background = t.machine, true
 	}
 	session.LiveIO = nil // keep the step's output out of the user's terminal
 	t.previous = r.startStepNow(s)
