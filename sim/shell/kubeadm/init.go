@@ -32,6 +32,7 @@ type initRun struct {
 	certificateKey  string
 	dryRun          bool
 	kubeletSettings map[string]any // the KubeletConfiguration of --config
+	hasBoundAdmins  bool           // an earlier phase has tried to create the ClusterRoleBinding for admin.conf
 }
 
 // workflow returns the phases of kubeadm init in this release's order.
@@ -73,8 +74,23 @@ func (i *initRun) apiPhase(name string, run func() error) phase {
 				return err
 			}
 		}
+		if !i.dryRun && !i.hasBoundAdmins {
+			i.hasBoundAdmins = true
+			i.createAdminRoleBinding()
+		}
 		return run()
 	}}
+}
+
+// createAdminRoleBinding gives admin.conf its permissions, in the releases in which it needs a ClusterRoleBinding. kubeadm does so when any
+// phase first needs a client (initData.Client in cmd/kubeadm/app/cmd/init.go, v1.29).
+func (i *initRun) createAdminRoleBinding() {
+	for _, request := range i.firstNode().RBACRequests() {
+		if request.Resource == api.ClusterRoleBindings && request.Name == "kubeadm:cluster-admins" {
+			request.Timeout = requestTimeout
+			_, _ = i.client.Do(i.proc, request) // The binding may exist. If the API is down, the phase itself reports that.
+		}
+	}
 }
 
 var errNoControlPlaneMachine = sim.Refusalf("ksim runs control planes only on the control-plane machines of a cluster made with kubeadm")

@@ -83,7 +83,11 @@ func dd(c *programCall) int {
 		if !disk.Exists(full) && c.Env.OpenExtents(full) == nil && o.from != "/dev/null" {
 			return c.Failf(1, "dd: failed to open '%s': No such file or directory", o.from)
 		}
-		input, _ = c.Open(o.from)
+		if source, isOpaque := disk.ReadOpaque(full); isOpaque && (o.to == "/dev/null" || o.copiesToStartOfFile()) {
+			input = c.Env.NewPipeFromExtents(hardware.AsLargeFile(source).Extents...) // only the length matters
+		} else {
+			input, _ = c.Open(o.from)
+		}
 	}
 	began := c.Proc.Now()
 	_, _ = c.Copy(io.Discard, input, o.blocksToBytes(o.skip)) // writing to io.Discard cannot fail
@@ -119,6 +123,11 @@ func dd(c *programCall) int {
 			min(written%o.blockSize, 1), written, formatByteUnits(written), strings.TrimSuffix(seconds, "."), speed)
 	}
 	return status
+}
+
+// copiesToStartOfFile reports whether dd writes the start of its input to the start of a file.
+func (o *ddOptions) copiesToStartOfFile() bool {
+	return o.to != "" && o.to != "/dev/stdout" && o.skip == 0 && o.seek == 0 && !(o.appends && o.noTruncate)
 }
 
 // copyToFile copies the input to the output file and returns the number of bytes written. old is the file's previous content.

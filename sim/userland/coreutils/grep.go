@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ksim/sim/hardware"
 	"ksim/sim/userland/program"
 )
 
@@ -15,6 +16,7 @@ type grepRun struct {
 	invert, count, quiet, onlyMatching, lineNumbers bool
 	filesWithMatches, filesWithoutMatch, silent     bool
 	afterContext, beforeContext, maxCount           int
+	skipsBinaryFiles                                bool
 	foundMatch                                      bool
 	separatesGroups                                 bool // a context option was given, so "--" is printed between groups of lines that are not adjacent
 	hasPrintedGroup                                 bool
@@ -42,7 +44,7 @@ func grep(c *programCall) int {
 		letter, name string
 	}{{&g.invert, "v", "invert-match"}, {&g.count, "c", "count"}, {&g.quiet, "q", "quiet"},
 		{&g.onlyMatching, "o", "only-matching"}, {&g.lineNumbers, "n", "line-number"}, {&g.filesWithMatches, "l", "files-with-matches"},
-		{&g.filesWithoutMatch, "L", "files-without-match"}, {&g.silent, "s", "no-messages"}} {
+		{&g.filesWithoutMatch, "L", "files-without-match"}, {&g.silent, "s", "no-messages"}, {&g.skipsBinaryFiles, "I", "I"}} {
 		o.BoolVarP(f.at, f.name, f.letter, false, "")
 	}
 	o.Bool("line-buffered", false, "")
@@ -80,7 +82,7 @@ func grep(c *programCall) int {
 	g.afterContext, g.beforeContext = max(g.afterContext, *contextLines), max(g.beforeContext, *contextLines)
 	g.separatesGroups = o.Changed("after-context") || o.Changed("before-context") || o.Changed("context")
 	for _, name := range args {
-		if _, isOpaque := c.Env.Machine.Disk().ReadOpaque(c.Env.PathOnMachine(name)); isOpaque {
+		if _, isOpaque := c.Env.Machine.Disk().ReadOpaque(c.Env.PathOnMachine(name)); isOpaque && !g.skipsBinaryFiles {
 			return c.Refusef(exitCodeSeriousError, "grep: the bytes of %s are not modelled by ksim: it is a file of etcd", name)
 		}
 	}
@@ -111,6 +113,17 @@ func (g *grepRun) expandDirs(names []string) []string {
 	return all
 }
 
+// readText is like ReadFile, but takes a program, or with -I any binary file, to have no matches. Other binary files, such as etcd's
+// database, hold the cluster's objects, so ReadFile gives a notice for them.
+func (g *grepRun) readText(name string) (text string, ok bool) {
+	isProgram := g.Env.Machine.Disk().IsExecutable(g.Env.PathOnMachine(name))
+	content, _ := g.Env.Machine.Disk().Read(g.Env.PathOnMachine(name)) // nil if there is no such file
+	if hardware.IsBinary(content) && (isProgram || g.skipsBinaryFiles) {
+		return "", true
+	}
+	return g.ReadFile(name)
+}
+
 func (g *grepRun) run(files []string, named bool) int {
 	status := 0
 	if len(files) == 0 {
@@ -123,7 +136,7 @@ func (g *grepRun) run(files []string, named bool) int {
 				status = exitCodeSeriousError
 				continue
 			}
-			text, ok := g.ReadFile(name)
+			text, ok := g.readText(name)
 			if !ok {
 				status = exitCodeSeriousError
 				continue

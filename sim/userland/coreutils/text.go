@@ -93,7 +93,7 @@ func copyBinaryContent(c *programCall, name string) bool {
 		c.WriteContent(content)
 		return true
 	}
-	return c.WriteBinaryContent(content)
+	return c.WriteBinaryContent(content) || c.IsStdoutFile() // the latter for /dev/null
 }
 
 // headTailOptions holds the options of head and tail.
@@ -437,6 +437,9 @@ func tee(c *programCall) int {
 		outputs = append(outputs, &program.FileAppender{Disk: disk, Path: full})
 	}
 	if content, isBinary := c.ReadBinaryInput("-"); isBinary {
+		if len(streams) > 0 {
+			return c.Refusef(1, "tee: writing a binary file to /dev/stdout or /dev/stderr is not modelled by ksim")
+		}
 		return max(status, teeBinary(c, content, outputs, *appends))
 	}
 	for first := true; ; first = false {
