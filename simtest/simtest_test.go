@@ -167,19 +167,37 @@ func TestStepsStayOnTheMachineThatAnEarlierStepLoggedInTo(t *testing.T) {
 	assert.Empty(t, errors)
 }
 
-func TestAStepThatMissesAVariableOfAnEarlierOneGivesANotice(t *testing.T) {
-	file := writeScenario(t, "steps: [{name: pick, at: 10s, run: N=worker-1}, {at: 20s, run: 'for n in $N; do fault crash $n; done'}]")
-	logs, _ := runRecorded(t, Options{Scenario: file}, "wait 30s")
-	assert.NotContains(t, logs, "$N")
-
-	recorder := &recordingTest{}
-	t.Run("logged in elsewhere", func(t *testing.T) {
-		recorder.TB = t
-		c := Start(recorder, Options{Scenario: file, Speed: OnDemand})
-		c.Run("ssh cp-1")
-		c.Run("wait 30s")
-	})
-	assert.Contains(t, strings.Join(recorder.logs, "\n"), `later steps do not see $N, which the step "pick" has set`)
+func TestCommandsThatDisplaceStepsGiveANoticeIfThatMatters(t *testing.T) {
+	for _, tt := range []struct {
+		name, steps string
+		commands    []string
+		notice      string // "" if the steps must run as they would alone
+	}{
+		{"undisturbed", "{at: 10s, run: N=1}, {at: 20s, run: echo x$N, output: x1}", []string{"wait 30s"}, ""},
+		{"set in a displaced step", "{at: 10s, run: N=1; sleep 5}, {at: 20s, run: N=$((N+1))}", []string{"wait 12s", "wait 20s"}, "do not see $N"},
+		{"read in a displaced step", "{at: 10s, run: N=1}, {at: 20s, run: echo $N}", []string{"wait 15s", "ssh cp-1", "wait 20s"}, "do not see $N"},
+		{"set again", "{at: 10s, run: i=1}, {at: 20s, run: 'seq 2 | while read i; do echo $i; done'}", []string{"ssh cp-1", "wait 30s"}, ""},
+		{"displaced step logs out", "{at: 10s, run: ssh worker-1}, {at: 20s, run: sleep 5; exit}, {at: 40s, run: hostname, output: admin}",
+			[]string{"wait 22s", "wait 30s"}, ""},
+		{"displaced step stays", "{at: 10s, run: ssh worker-1}, {at: 20s, run: sleep 5}, {at: 40s, run: hostname, output: worker-1}",
+			[]string{"wait 22s", "wait 30s"}, ""},
+		{"user logs out", "{at: 10s, run: ssh worker-1}, {at: 20s, run: hostname}", []string{"wait 9s", "wait 5s", "exit", "wait 20s"},
+			"runs on admin, although an earlier one has logged in to worker-1"},
+	} {
+		recorder := &recordingTest{}
+		t.Run(tt.name, func(t *testing.T) {
+			recorder.TB = t
+			c := Start(recorder, Options{Scenario: writeScenario(t, "steps: ["+tt.steps+"]"), Speed: OnDemand, Strict: true})
+			for _, command := range tt.commands {
+				c.Run(command)
+			}
+		})
+		if tt.notice == "" {
+			assert.Empty(t, recorder.errors, tt.name)
+		} else {
+			assert.Contains(t, strings.Join(recorder.errors, "\n"), tt.notice, tt.name)
+		}
+	}
 }
 
 func TestAProgramThatIsNotSimulatedFailsAStrictTest(t *testing.T) {

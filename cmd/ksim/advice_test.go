@@ -23,6 +23,7 @@ func TestSuggestedFixRepairsCluster(t *testing.T) {
 		{"", "fault crash cp-1 cp-2", "50s", "fault start cp-1 cp-2", false},
 		{"", "fault pause etcd@cp-2 etcd@cp-3 --for 60s", "10s", "", true},
 		{"", "kubectl create deployment crashes --image busybox -- sh -c 'sleep 30; exit 1'", "170s", "", true}, // no repair lasts
+		{"", "kubectl create job once --image busybox -- sleep 180; fault crash cp-1 cp-2", "50s", "fault start cp-1 cp-2", true},
 		{"", "fault isolate zone/a", "2m", "fault heal", false},
 		{"", "fault slow-disk etcd/leader 2s", "20s", "fault heal", false},
 		{"", "ssh worker-1 systemctl stop kubelet", "1m", "ssh worker-1 systemctl start kubelet", false},

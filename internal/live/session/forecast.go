@@ -241,7 +241,8 @@ func relapses(r *InteractiveRun, healthySince time.Duration) bool {
 	// each minute makes the advice slower.
 	const watchTime = 2 * time.Minute
 	r.Advance(r.Now()+watchTime, neverStopCondition)
-	return story.MeasureRecovery(r.Report()).FullyStableSince > healthySince
+	later := story.MeasureRecovery(r.Report()) // Its FullyStableSince would also count a Job that completes.
+	return len(later.UnresolvedProblems) > 0 || max(later.RequestsHealthySince, later.WorkloadsHealthySince) > healthySince
 }
 
 // sortKey returns a key for ranking simulated repairs; a lexicographically smaller key is better. The recovery of user requests matters

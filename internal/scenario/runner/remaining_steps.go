@@ -23,16 +23,13 @@ type remainingSteps struct {
 	conditionDeadline    time.Duration       // the time at which the wait for the condition times out
 	// machine is where the scenario's steps are logged in: admin, unless one of them was a bare ssh.
 	machine string
-	// lostVariables holds the shell variables that were set by steps that ksim has put in the background, and the names of those steps.
-	lostVariables map[string]string
 }
 
 // deferRemainingSteps sets the scenario's remaining steps aside so that the user can type commands.
 func (r *ScenarioRun) deferRemainingSteps() {
 	q := r.steps
 	if r.deferredSteps == nil {
-		r.deferredSteps = &remainingSteps{steps: slices.Clone(r.Scenario.Steps[q.next:]), machine: spec.AdminMachineName,
-			lostVariables: map[string]string{}}
+		r.deferredSteps = &remainingSteps{steps: slices.Clone(r.Scenario.Steps[q.next:]), machine: spec.AdminMachineName}
 		if n := len(q.started); n > 0 {
 			r.deferredSteps.previous, r.deferredSteps.previousInBackground = &InteractiveCommand{run: r, stepIndex: q.started[n-1].index},
 				q.started[n-1].Background
@@ -41,19 +38,6 @@ func (r *ScenarioRun) deferRemainingSteps() {
 	}
 	q.moveStepToBackground()
 	r.noteLoginOfSteps()
-}
-
-// noteLoginOfSteps records on which machine the shared shell is, if a step of the scenario was the last to use it. Call it before the next
-// step or typed command starts, and after a running one has been moved to the background.
-func (r *ScenarioRun) noteLoginOfSteps() {
-	if r.deferredSteps == nil || len(r.steps.started) == 0 {
-		return
-	}
-	last := r.steps.started[len(r.steps.started)-1]
-	isFirstCommand := len(r.steps.userTypedStepIndexes) == 0
-	if isFirstCommand || !last.Background && last.Machine == "" && !slices.Contains(r.steps.userTypedStepIndexes, last.index) {
-		r.deferredSteps.machine, _ = r.ShellSession(spec.AdminMachineName).CurrentMachineAndDir()
-	}
 }
 
 // SetRunRemainingSteps controls whether the scenario's remaining steps run alongside the user's commands. When enabled,
@@ -166,7 +150,6 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	}
 	r.steps.moveStepToBackground()
 	r.noteLoginOfSteps()
-	r.reportLostShellState(s.Run)
 	t.previousInBackground = s.Background
 	if !r.options.CheckRemainingSteps {
 		s.Exit = scenario.ExpectedExit{Any: true}
@@ -175,13 +158,16 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	s.After = nil
 	s.When = ""
 	s.Timeout = nil
-	session := r.ShellSession(spec.AdminMachineName)
-	// use a separate shell so that the user stays logged in to their machine
-	if machine, _ := session.CurrentMachineAndDir(); s.Machine == "" && machine != t.machine {
-		s.Machine, s.Background = t.machine, true
+	needsOwnShell := s.Machine == "" && !r.sharedShellIsOnMachineOfSteps(s.Name)
+	r.reportLostVariables(s, needsOwnShell)
+	if needsOwnShell { // The user stays logged in to their machine.
+		s.Machine, s.Background = spec.AdminMachineName, true
 	}
-	session.LiveIO = nil // keep the step's output out of the user's terminal
+	r.ShellSession(spec.AdminMachineName).LiveIO = nil // keep the step's output out of the user's terminal
 	t.previous = r.startStepNow(s)
+	if needsOwnShell && !t.previousInBackground {
+		r.steps.displacedStepIndexes = append(r.steps.displacedStepIndexes, t.previous.stepIndex)
+	}
 	return true
 }
 

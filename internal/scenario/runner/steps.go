@@ -21,7 +21,9 @@ type stepSequence struct {
 	run                  *ScenarioRun
 	next                 int // index of the next step to start
 	started              []*stepRun
-	userTypedStepIndexes []int                // the indexes of the steps that a user typed
+	userTypedStepIndexes []int // the indexes of the steps that a user typed
+	// displacedStepIndexes lists the steps that were meant to run in the shared shell, but got one of their own because of a typed command.
+	displacedStepIndexes []int
 	interruptibleSteps   []*stepRun           // started steps that have an "interrupt" time
 	awaitedCondition     *condition.Condition // the "when" condition that the next step is waiting for, or nil
 	startTimer           sim.Timer            // fires when the next step is due to start
@@ -95,6 +97,7 @@ func (ss *stepSequence) moveStepToBackground() {
 	}
 	if run := ss.started[len(ss.started)-1]; !run.ended && !run.Background {
 		run.Background = true
+		ss.displacedStepIndexes = append(ss.displacedStepIndexes, run.index)
 		ss.timeoutTimer.Stop()
 		ss.run.sessions[cmp.Or(run.Machine, ss.run.defaultMachine)] = run.sessionIfBackgrounded
 	}
