@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/config"
@@ -88,7 +90,11 @@ func (i *initRun) createAdminRoleBinding() {
 	for _, request := range i.firstNode().RBACRequests() {
 		if request.Resource == api.ClusterRoleBindings && request.Name == "kubeadm:cluster-admins" {
 			request.Timeout = requestTimeout
-			_, _ = i.client.Do(i.proc, request) // The binding may exist. If the API is down, the phase itself reports that.
+			// A server that has just started refuses all requests until it has read its roles. Other errors are left to the phase itself.
+			i.pollUntil(time.Minute, apiRetryInterval, func() bool {
+				_, err := i.client.Do(i.proc, request)
+				return !apierrors.IsForbidden(err)
+			})
 		}
 	}
 }
