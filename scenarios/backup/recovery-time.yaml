@@ -47,7 +47,7 @@ files:
   admin:
     backup.sh: |
       # typed on each machine of etcd
-      etcdctl version > /dev/null 2>&1 || export ETCDCTL_API=3 # before etcd 3.4
+      export ETCDCTL_API=3 # needed before etcd 3.4
       export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
       if [ -d /etc/etcd ]; then # etcd is a service
         export ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key
@@ -75,8 +75,10 @@ files:
       tar -xzf files.tgz -C /
     services.sh: |
       # stops or starts etcd and the API server, whichever this machine has
-      for program in etcd kube-apiserver; do
-        [ ! -f /etc/systemd/system/$program.service ] || systemctl $1 $program
+      for program in kube-apiserver etcd; do
+        [ -f /etc/systemd/system/$program.service ] || continue
+        [ $1 = start ] || pkill -9 -x $program # a graceful stop can take a minute without a quorum
+        systemctl $1 $program
       done
       manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
       if [ $1 = stop -a -f $manifest ]; then mv $manifest .; fi
@@ -107,10 +109,11 @@ steps:
     run: |
       for it in ${external}; do scp services.sh $it: && ssh $it bash services.sh stop; done
       fault start ${members}
+      # A new machine starts its services, so stop all of them before they can serve an empty cluster.
       for it in ${members}; do
-        until scp services.sh $it: 2> /dev/null; do sleep 1; done
-        ssh $it bash services.sh stop
+        { until scp services.sh $it: 2> /dev/null; do sleep 0.1; done; ssh $it bash services.sh stop; } &
       done
+      wait
       peers=$(for it in ${members}; do echo $it=https://$it:2380; done | paste -sd,)
       for it in ${members}; do
         scp snapshot.db restore.sh $it: && scp $it.tgz $it:files.tgz || exit 1

@@ -73,6 +73,10 @@ steps:
       for it in ${machines}; do
         if [ ${work} = upgrade ]; then
           repository $it
+          if [ $minor -lt 15 -a "$how" = node ]; then # these releases have no plain "kubeadm upgrade node"
+            how="node config --kubelet-version v${release}"
+            if ssh $it test -f /etc/kubernetes/manifests/kube-apiserver.yaml; then how="node experimental-control-plane"; fi
+          fi
           tries=0 # behind a cloud's load balancer, some connections of a control plane node time out
           until ssh $it "apt-get install -y kubeadm='${release}-*' && kubeadm upgrade $how"; do
             [ $((++tries)) -lt 10 ] || exit 1

@@ -146,21 +146,30 @@ func (f *repairFinder) repairNodes() {
 	}
 }
 
-const etcdAlarmDisarmScript = "export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379" +
-	" ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt" +
-	" ETCDCTL_CERT=/etc/kubernetes/pki/etcd/peer.crt" +
-	" ETCDCTL_KEY=/etc/kubernetes/pki/etcd/peer.key; " +
-	"R=$(etcdctl endpoint status -w json | jq .[0].Status.header.revision); " +
-	"etcdctl compact $R; " +
-	"etcdctl defrag --command-timeout=60s; " +
-	"etcdctl alarm disarm"
+// etcdAlarmDisarmScript returns the commands that compact and defragment the local etcd member, and clear its alarm.
+func (f *repairFinder) etcdAlarmDisarmScript() string {
+	folder, certificate := "/etc/etcd/", "etcd-server" // where etcd is a service
+	if f.cluster.InstallMethod == spec.InstallKubeadm && f.cluster.HasStackedEtcd() {
+		folder, certificate = "/etc/kubernetes/pki/etcd/", "peer"
+	}
+	variables := "ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=" + folder + "ca.crt" +
+		" ETCDCTL_CERT=" + folder + certificate + ".crt ETCDCTL_KEY=" + folder + certificate + ".key"
+	if release, err := api.ParseRelease(f.cluster.KubernetesVersion); err == nil && release.EtcdVersion() < "3.4" {
+		variables += " ETCDCTL_API=3"
+	}
+	return "export " + variables + "; " +
+		"R=$(etcdctl endpoint status -w json | jq .[0].Status.header.revision); " +
+		"etcdctl compact $R; " +
+		"etcdctl defrag --command-timeout=60s; " +
+		"etcdctl alarm disarm"
+}
 
 // disarmEtcdAlarm proposes freeing space on the first running etcd member that has an alarm, and clearing the alarm.
 func (f *repairFinder) disarmEtcdAlarm() {
 	for _, member := range f.clusterState.Etcd().Members {
 		if member.Up && member.Alarm != "" {
 			f.add(Repair{
-				Command: "ssh " + member.Machine + " '" + etcdAlarmDisarmScript + "'",
+				Command: "ssh " + member.Machine + " '" + f.etcdAlarmDisarmScript() + "'",
 				Summary: "compact, defrag and disarm etcd",
 			})
 			return

@@ -40,7 +40,7 @@ func (r *Review) PrimarySLOs() []SLO {
 }
 
 func (r *Review) buildSummary() ReviewSummary {
-	all := []Finding{r.unsimulatedDowntimeFinding()}
+	all := []Finding{r.failedMaintenanceFinding(), r.unsimulatedDowntimeFinding()}
 	for _, p := range r.PrimarySLOs() {
 		all = append(all, r.downtimeFinding(p))
 	}

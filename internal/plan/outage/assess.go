@@ -16,6 +16,7 @@ func (s *Study) computeResult(rates *availability.Rates) *Result {
 	r := &Result{Name: s.Name, Title: s.Title, SLOs: s.annualDowntime(rates), Latencies: s.latencies(),
 		Guidance: append([]runner.GuidelineViolation{}, runner.CheckEtcdGuidelines(s.Spec)...), Alarms: s.failureDetection(rates),
 		Restore: s.restoreCost(rates), balancerNeverFails: s.Spec.LoadBalancerKind().IsCloud() || s.Spec.LoadBalancerKind() == spec.BalancerDNS}
+	r.FailedMaintenance = s.failedMaintenance()
 	r.balancerNeverFails = r.balancerNeverFails || s.Spec.HasManagedControlPlane()
 	for i := range s.FailureUnits {
 		if s.FailureUnits[i].Kind == KindMachine {

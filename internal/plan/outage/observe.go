@@ -32,6 +32,8 @@ type Observation struct {
 	// MaintenanceOrRestoreSeconds is how long planned maintenance or a restore took. For such runs, ImpactAfterFailure has a single
 	// entry with the total downtime.
 	MaintenanceOrRestoreSeconds float64 `json:"took,omitempty"`
+	// StoppedKubelets names the nodes whose kubelet does not run after planned maintenance.
+	StoppedKubelets []string `json:"stoppedKubelets,omitempty"`
 	// EventCount is the number of simulation events in the run, used as a measure of its cost.
 	EventCount uint64 `json:"events"`
 	// WritesLost is the number of writes that etcd acknowledged but permanently lost.
@@ -225,8 +227,12 @@ func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observat
 	for slo, count := range run.downtimeFuncs(result) { // any order: each SLO is measured independently
 		lost[slo] = PhaseImpact{TransientDowntimeSeconds: count(timeWindow{0, step.EndedAt}).Seconds()}
 	}
-	return &Observation{ImpactAfterFailure: []map[SLO]PhaseImpact{lost}, ImpactAfterRecovery: []map[SLO]PhaseImpact{{}},
-		MaintenanceOrRestoreSeconds: (step.EndedAt - step.T).Seconds(), EventCount: run.Kernel.Steps(), FalseNotReadyCount: run.falseAlarms}, nil
+	o := &Observation{ImpactAfterFailure: []map[SLO]PhaseImpact{lost}, ImpactAfterRecovery: []map[SLO]PhaseImpact{{}},
+		MaintenanceOrRestoreSeconds: (step.EndedAt - step.T).Seconds(), EventCount: run.Kernel.Steps(), StoppedKubelets: run.stoppedKubelets}
+	if o.StoppedKubelets == nil { // Otherwise, the nodes were marked NotReady for a good reason.
+		o.FalseNotReadyCount = run.falseAlarms
+	}
+	return o, nil
 }
 
 // firstStepError returns an error for the first scenario step that failed or did not finish, or nil if all succeeded.

@@ -49,6 +49,8 @@ type Result struct {
 	Alarms      FailureDetection            `json:"alarms"`
 	Restore     *RestoreCost                `json:"restore"`
 	FailureSets []FailureSet                `json:"sets"`
+	// FailedMaintenance describes the planned work after which the cluster stays broken.
+	FailedMaintenance []Conclusion `json:"failedMaintenance,omitempty"`
 
 	balancerNeverFails bool // true if the topology uses DNS, a cloud load balancer or a managed control plane, which never fail in the runs
 }

@@ -27,6 +27,7 @@ type workerNodeMonitor struct {
 	falseAlarms            int
 	detectedAt             time.Duration // when the first failed worker was marked NotReady
 	lostWrites             int64         // writes that etcd acknowledged but had lost by the end of the run
+	stoppedKubelets        []string      // the nodes without a running kubelet at the end of the run
 }
 
 // heartbeatOverdueMargin is how much later than usual a heartbeat may arrive before it counts as overdue. A heuristic: it
@@ -69,6 +70,13 @@ func (w *workerNodeMonitor) finish() (*runner.Result, error) {
 		return nil, err
 	}
 	w.lostWrites = w.Cluster.World().Etcd().LostWrites
+	running := w.Cluster.World().Kubelets()
+	for _, m := range w.Scenario.Spec.Machines() {
+		isRunning := slices.ContainsFunc(running, func(k truth.Kubelet) bool { return k.NodeName == m.Name })
+		if w.Scenario.Spec.IsNode(m) && !isRunning {
+			w.stoppedKubelets = append(w.stoppedKubelets, m.Name)
+		}
+	}
 	result := w.Finish()
 	return result, firstStepError(result)
 }

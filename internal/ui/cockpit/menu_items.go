@@ -119,7 +119,7 @@ func (f *clusterFrame) machineMenu(r *overviewRow) []menuSection {
 		maintenance = nodeMaintenanceItems(node, f.runSoFar.Kubernetes)
 	}
 	for _, process := range processes {
-		maintenance = append(maintenance, processMaintenanceItems(r.name, process, isNode)...)
+		maintenance = append(maintenance, processMaintenanceItems(r.name, process, isNode, f.runSoFar.Kubernetes)...)
 	}
 	return []menuSection{{"BREAK", breaking}, {"MAINTAIN", maintenance}}
 }
@@ -176,8 +176,9 @@ func nodeMaintenanceItems(node *corev1.Node, version string) []menuItem {
 	return []menuItem{scheduling, drain}
 }
 
-// processMaintenanceItems returns the routine commands for one process of a machine. Most processes have none.
-func processMaintenanceItems(machine, process string, isNode bool) []menuItem {
+// processMaintenanceItems returns the routine commands for one process of a machine. Most processes have none. version is the cluster's,
+// as in v1.36.
+func processMaintenanceItems(machine, process string, isNode bool, version string) []menuItem {
 	restart := "ssh " + machine + " systemctl restart " + process
 	switch process {
 	case "kubelet":
@@ -188,6 +189,9 @@ func processMaintenanceItems(machine, process string, isNode bool) []menuItem {
 		return []menuItem{commandItem(restart, "restart keepalived; if this machine has the virtual IP, it moves")}
 	case "etcd":
 		etcdctl := etcdctlCommand(machine, isNode)
+		if release, err := api.ParseRelease(version); err == nil && release.EtcdVersion() < "3.4" {
+			etcdctl = "ETCDCTL_API=3 " + etcdctl
+		}
 		return []menuItem{
 			commandItem(etcdctl+" endpoint status --cluster -w table", "show the status of each etcd member"),
 			commandItem(etcdctl+" snapshot save backup.db", "save a backup of etcd"),

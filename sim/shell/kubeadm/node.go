@@ -46,6 +46,12 @@ func (r *invocation) upgradeNode() error {
 			Reason:  "before v1.15 a worker is upgraded with a subcommand",
 			Command: "kubeadm upgrade node config --kubelet-version " + r.version.Version(),
 		}
+		if control {
+			r.advice = program.Advice{
+				Reason:  "before v1.15 a further control plane node is upgraded with a subcommand",
+				Command: "kubeadm upgrade node experimental-control-plane",
+			}
+		}
 		return errors.New("invalid subcommand; \"kubeadm upgrade node\" wants config or experimental-control-plane")
 	}
 	if err := r.configureUpgrade("node"); err != nil {
