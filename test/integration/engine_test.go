@@ -193,10 +193,22 @@ func TestAReloadDuringAWatchResumesWithTimeLeft(t *testing.T) {
 	assert.Contains(t, journal.Drill.Session, "interrupt: ")
 
 	p.requests <- engine.Request{Open: &engine.OpenRequest{Link: journal.Link, Drill: true}}
+	p.waitForOutput("kubectl get nodes -w  (interrupted)")
 	p.waitForOutput("The session resumes here. To start afresh, click Start again.")
 	p.requests <- engine.Request{Command: "done"}
 	assert.True(t, p.waitFor(func(r engine.Reply) bool { return r.Grade != nil }).Grade.Passed)
 	assert.NotEqual(t, "0:00", p.state.Drill.TimeLeft)
+}
+
+func TestDoneWaitsForTheRunningCommandOfADrill(t *testing.T) {
+	longDrill := strings.Replace(smallDrill, "timeLimit: 20m", "timeLimit: 8h", 1)
+	p := openPage(t, longDrill, engine.OpenRequest{Link: "small.yaml", Drill: true})
+	p.press("echo $((6*7)); while true; do kubectl get pods -A -o yaml > /dev/null; done\r") // slow on any machine
+	p.waitForOutput("42\n")
+	p.requests <- engine.Request{Command: "done"}
+	assert.NotContains(t, p.waitForOutput(`"done" follows when this command has ended`), "^C")
+	p.press(keyCtrlC)
+	p.waitFor(func(r engine.Reply) bool { return r.Grade != nil })
 }
 
 func TestAClickOnAMachineTypesTheCommandForItsPlug(t *testing.T) {

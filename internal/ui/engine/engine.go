@@ -162,6 +162,7 @@ func (e *engine) simulateFailure(target string) error {
 	if err != nil {
 		return err
 	}
-	e.reply(Reply{FailureOutcome: &FailureOutcome{DisruptionResult: result, NotExamined: e.baseline.NotExamined}})
+	e.reply(Reply{FailureOutcome: &FailureOutcome{DisruptionResult: result, ExaminedCount: e.baseline.ExaminedWorkloadCount,
+		NotExamined: e.baseline.NotExamined}})
 	return nil
 }

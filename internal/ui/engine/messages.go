@@ -91,7 +91,8 @@ type Reply struct {
 // FailureOutcome is the impact of one failure on the user's cluster, and the workloads that could not be examined.
 type FailureOutcome struct {
 	*whatif.DisruptionResult
-	NotExamined []whatif.NotExamined `json:"notExamined"`
+	ExaminedCount int                  `json:"examinedCount"` // how many workloads were examined
+	NotExamined   []whatif.NotExamined `json:"notExamined"`
 }
 
 // State describes a session between two commands or, as a Reply.Journal, during one.

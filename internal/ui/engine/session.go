@@ -124,7 +124,11 @@ func (b *browserSession) greet(r *OpenRequest) {
 		b.streams.PrintNote("Typed so far:")
 	}
 	for _, action := range s.Actions {
-		b.streams.PrintNote("  %s %s", scenario.FormatScenarioTime(action.At), story.FirstLine(action.String()))
+		text := story.FirstLine(action.String())
+		if action.InterruptAfter != nil {
+			text += "  (interrupted)"
+		}
+		b.streams.PrintNote("  %s %s", scenario.FormatScenarioTime(action.At), text)
 	}
 	if len(s.Actions) > 0 && !s.PromptClosed() && r.MockExam == nil {
 		button := "Reset"

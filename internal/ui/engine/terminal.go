@@ -117,20 +117,29 @@ func (b *browserSession) CaptureInterrupts() (pressed func() bool, release func(
 		// immediate.
 		pollInterval = 40 * time.Millisecond
 		// A command sent by the page interrupts the running command once that has run this long. A heuristic: commands that finish on their own
-		// rarely take longer.
+		// rarely take longer. In a drill, it waits instead, because the grade must not depend on the speed of the device.
 		waitBeforeInterrupt = 3 * time.Second
 	)
 	began := time.Now()
 	polled := began
+	hasExplainedWait := false
 	pressed = func() bool {
 		if time.Since(polled) < pollInterval {
 			return false
 		}
 		b.handlePendingRequests()
 		polled = time.Now()
-		if i := slices.Index(b.typeahead, keyCtrlC); i >= 0 {
+		switch i := slices.Index(b.typeahead, keyCtrlC); {
+		case i >= 0:
 			b.typeahead = b.typeahead[i+1:] // As in a real terminal, Ctrl-C discards what was typed ahead.
-		} else if !b.shouldLeavePrompt() && (len(b.pendingCommands) == 0 || time.Since(began) < waitBeforeInterrupt) {
+		case b.shouldLeavePrompt():
+		case len(b.pendingCommands) == 0 || time.Since(began) < waitBeforeInterrupt:
+			return false
+		case b.session.Drill != nil:
+			if !hasExplainedWait {
+				b.streams.PrintNote("%q follows when this command has ended. Ctrl-C ends it now.", b.pendingCommands[0])
+			}
+			hasExplainedWait = true
 			return false
 		}
 		fmt.Fprint(b, "^C")

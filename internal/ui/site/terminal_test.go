@@ -2,6 +2,7 @@ package site
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -262,6 +263,45 @@ func TestThePlaygroundOpensAMoment(t *testing.T) {
 	assert.Contains(t, page.run("undo"), "undone: fault crash cp-1")
 }
 
+func TestResetKeepsTheScenarioOfALinkAndBackReturnsToTheSession(t *testing.T) {
+	page := openTerminalPage(t, sharedDrillSite, "lab/#node-failure@2:00")
+	page.start()
+	page.run("echo mine > file")
+	page.Wait(`location.hash.includes('mine')`)
+	page.Click(".console-tools button:nth-child(5)")
+	page.Wait(`location.hash.startsWith('#node-failure@2:00') && !location.hash.includes('mine')`)
+	page.Evaluate(`history.back()`, nil)
+	page.WaitForText(terminalRows, "echo mine > file")
+}
+
+func TestNanoDoesNotSaveUnderItsOwnNameIfAnotherIsTyped(t *testing.T) {
+	page := openTerminalPage(t, sharedDrillSite, "lab/")
+	page.start()
+	page.run("echo original > a")
+	page.edit("nano a")
+	page.Type("new")
+	page.TypeWithControl("o")
+	page.Type(".bak" + browsertest.Enter)
+	page.WaitForText(".editor-message", "Not saved")
+	page.TypeWithControl("x")
+	page.Type("n")
+	page.waitUntilEditorCloses()
+	assert.Regexp(t, `(?m)^original`, page.run("cat a"))
+}
+
+func TestLinesThatArePastedIntoThePhonesFieldStaySeparate(t *testing.T) {
+	page := openTerminalPage(t, sharedDrillSite, "lab/")
+	page.start()
+	page.Evaluate(`{
+		const clipboardData = new DataTransfer()
+		clipboardData.setData('text', 'echo $((40+1))\necho $((40+2))')
+		const form = document.querySelector('.console-touch')
+		form.querySelector('input').dispatchEvent(new ClipboardEvent('paste', {clipboardData, cancelable: true}))
+		form.requestSubmit()
+	}`, nil)
+	page.Wait(fmt.Sprintf(`/^41\s*$[^]*^42\s*$/m.test(document.querySelector(%q).innerText)`, terminalRows))
+}
+
 func TestADrillOutlastsItsTab(t *testing.T) {
 	const address = "drills/restore-etcd/?student=ann"
 	page := openTerminalPage(t, sharedDrillSite, address)
@@ -373,4 +413,23 @@ func TestUploadedClusterStaysInBrowser(t *testing.T) {
 	page.Click("#own .console-tools button:nth-child(4)")
 	page.WaitForText(terminalRows, "cp-1 and worker-1..8 are off")
 	assert.NotContains(t, strings.Join(page.Requests(), " "), "?")
+
+	drop := func(contents ...string) {
+		list, err := json.Marshal(contents)
+		require.NoError(t, err)
+		page.Evaluate(fmt.Sprintf(`{
+			const dataTransfer = new DataTransfer()
+			for (const text of %s) dataTransfer.items.add(new File([text], 'mine.yaml'))
+			dispatchEvent(new DragEvent('drop', {dataTransfer}))
+		}`, list), nil)
+	}
+	const node = `{apiVersion: v1, kind: Node, metadata: {name: only}, status: {capacity: {cpu: "4", memory: 16Gi, pods: "110"},
+	  conditions: [{type: Ready, status: "True"}]}}`
+	drop(node, node)
+	page.WaitForText("#own [role=status]", "These are 2 files")
+	drop("")
+	page.WaitForText("#own [role=status]", "mine.yaml is empty")
+	drop(node) // The engine is still busy with the first cluster.
+	page.WaitForText(".own-details h3", "the file has no workload")
+	assert.NotContains(t, page.Text(".own-failures"), "zone/a")
 }

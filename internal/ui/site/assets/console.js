@@ -145,6 +145,14 @@ class ConsolePanel {
       field.value = ''
       this.terminal.scrollToBottom()
     }
+    field.addEventListener('paste', event => {
+      const text = event.clipboardData.getData('text')
+      if (/[\r\n]/.test(text)) { // The field would join the lines.
+        event.preventDefault()
+        this.terminal.paste(field.value.slice(0, field.selectionStart) + text + field.value.slice(field.selectionEnd))
+        field.value = ''
+      }
+    })
     const form = site.element('form', 'console-touch', field, site.element('button', 'primary', 'Enter'))
     form.addEventListener('submit', event => {
       event.preventDefault()

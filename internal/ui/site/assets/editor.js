@@ -144,7 +144,8 @@ class Editor {
     return Boolean(action)
   }
 
-  // ask shows one of nano's questions. answers has a function for each key that answers it.
+  // ask shows one of nano's questions. answers has a function for each key that answers it, and may have one under
+  // "text" for any key that would edit the answer.
   ask(text, answers) {
     const cancel = () => {
       this.message.textContent = 'Cancelled'
@@ -154,7 +155,8 @@ class Editor {
   }
 
   answerQuestion(key) {
-    const answer = this.question[key]
+    const editsText = key.length === 1 || key === 'backspace'
+    const answer = this.question[key] ?? (editsText ? this.question.text : null)
     if (answer) {
       this.question = null
       answer()
@@ -162,7 +164,13 @@ class Editor {
   }
 
   askForFileName(write) {
-    this.ask(`File Name to Write: ${this.name} (Enter confirms, Ctrl-C cancels)`, {enter: write})
+    this.ask(`File Name to Write: ${this.name} (Enter confirms, Ctrl-C cancels)`, {enter: write, text: () => this.refuseOtherName()})
+  }
+
+  // refuseOtherName swallows the rest of a file name that the user has begun to type, and saves nothing.
+  refuseOtherName() {
+    const refusal = `Not saved: here, nano writes only to ${this.name}. Exit, and copy the file with cp.`
+    this.ask(`${refusal} (Enter goes back)`, {enter: () => this.message.replaceChildren(refusal)})
   }
 
   exitNano() {

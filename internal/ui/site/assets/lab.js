@@ -7,6 +7,7 @@ class Playground {
   constructor(host, engine, request, onLink = () => {}) {
     this.host = host
     this.firstRequest = request
+    this.beforeReset = () => {}
     this.view = 'prompt'
     this.stage = null
     this.shown = null // the virtual time and the step IDs of the session's last scene; null before the first
@@ -25,7 +26,7 @@ class Playground {
       this.createTool('Wait 5 min', () => this.console.run('wait 5m')),
       this.createTool('Undo', () => this.console.run('undo')),
     ]
-    this.console.toolbar.append(...this.promptTools, this.viewButton, this.createTool('Reset', () => this.open(this.firstRequest)))
+    this.console.toolbar.append(...this.promptTools, this.viewButton, this.createTool('Reset', () => this.reset()))
     this.undockButton = createButton('Hide', () => this.setDocked(false))
     this.undockButton.hidden = true
     this.console.bar.append(this.undockButton)
@@ -47,6 +48,11 @@ class Playground {
   open(request) {
     this.firstRequest = request
     this.console.open(request)
+  }
+
+  reset() {
+    this.beforeReset()
+    this.open(this.firstRequest)
   }
 
   // runDocked types a command in the cluster that a link opens. The terminal stays at the bottom of the window, so that the
@@ -131,6 +137,20 @@ function linkInAddress() {
   }
 }
 
+function scenarioOfLink(link) {
+  return link.split(/[@?]/)[0]
+}
+
+// linkWithoutCommands returns the link to a session's scenario with its settings. A link without commands is returned as it is.
+function linkWithoutCommands(link) {
+  const settings = link.includes('?') ? link.slice(link.indexOf('?') + 1).split('&') : []
+  const kept = settings.filter(setting => !setting.startsWith('do='))
+  if (kept.length === settings.length) {
+    return link
+  }
+  return scenarioOfLink(link) + (kept.length > 0 ? `?${kept.join('&')}` : '')
+}
+
 // addRunButtons puts a button after each command of a chapter's transcripts. A transcript belongs to the cluster of the
 // last link to "ksim shell" before it.
 function addRunButtons(playground, firstLink) {
@@ -183,12 +203,16 @@ function setUpScenarioPlayground(host) {
 // setUpLinkedPlayground fills the playground of any other page. The page's address always leads to its present moment.
 function setUpLinkedPlayground(host) {
   const keepInAddress = link => history.replaceState(history.state, '', `#${encodeURI(link)}`)
-  const playground = new Playground(host, engineOf(host), {link: linkInAddress() || host.dataset.first}, keepInAddress)
-  playground.firstRequest = {link: host.dataset.first}
+  const link = linkInAddress() || host.dataset.first
+  const playground = new Playground(host, engineOf(host), {link}, keepInAddress)
+  const isOwnScenario = scenarioOfLink(link) === scenarioOfLink(host.dataset.first)
+  playground.firstRequest = {link: isOwnScenario ? host.dataset.first : linkWithoutCommands(link)}
+  playground.beforeReset = () => history.pushState(history.state, '') // The address is the session's only copy, so let Back return to it.
   addEventListener('hashchange', () => {
     const link = linkInAddress()
     if (link) {
       playground.open({link})
+      playground.firstRequest = {link: linkWithoutCommands(link)}
       host.scrollIntoView({block: 'nearest'})
     }
   })

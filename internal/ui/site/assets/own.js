@@ -10,7 +10,8 @@ class OwnCluster {
     this.text = '' // the content of the file
     this.outcomes = new Map() // the simulated failures, by what fails
     this.queue = [] // the failures that are still to be simulated; the first one is being simulated
-    this.isReplacingCluster = false // outcomes that arrive now are those of the file before
+    this.fileNumber = 0 // counts the files that were chosen
+    this.awaitedReplies = [] // for each request that has no reply yet, the number of the file that it is about
     this.chosen = '' // the failure whose details are shown
     this.playground = null
 
@@ -24,29 +25,59 @@ class OwnCluster {
     host.append(this.status, this.choices, this.omissions, this.details, this.playgroundHost)
 
     const input = host.querySelector('input')
-    input.addEventListener('change', () => this.read(input.files[0]))
+    input.addEventListener('change', () => this.read(input.files))
     addEventListener('dragover', event => event.preventDefault())
     addEventListener('drop', event => {
       event.preventDefault()
-      this.read(event.dataTransfer.files[0])
+      this.read(event.dataTransfer.files)
     })
   }
 
-  async read(file) {
-    if (!file) {
+  async read(files) {
+    if (files.length === 0) {
       return
     }
-    this.text = await file.text()
-    this.isReplacingCluster = true
+    const fileNumber = ++this.fileNumber
+    this.text = ''
     this.outcomes.clear()
     this.playgroundHost.hidden = true
     for (const element of [this.choices, this.omissions, this.details]) {
       element.replaceChildren()
     }
+    if (files.length > 1) {
+      this.status.textContent = `These are ${files.length} files. Save all objects in one file, as the command above does.`
+      return
+    }
+    const file = files[0]
+    const text = await file.text()
+    if (fileNumber !== this.fileNumber) {
+      return
+    }
+    if (text.trim() === '') {
+      this.status.textContent = `${file.name} is empty. Did kubectl print an error?`
+      return
+    }
+    this.text = text
     if (this.isReady) {
-      this.send({cluster: this.text})
+      this.status.textContent = `Reading ${file.name}…`
+      this.request({cluster: this.text})
     } else if (!this.send) {
       this.loadEngine()
+    }
+  }
+
+  // request sends a request about the current file. The engine answers each one with exactly one reply, in order.
+  request(message) {
+    this.awaitedReplies.push(this.fileNumber)
+    this.send(message)
+  }
+
+  // unlessOutdated returns a handler for replies that ignores those about an earlier file.
+  unlessOutdated(handle) {
+    return reply => {
+      if ((this.awaitedReplies.shift() ?? this.fileNumber) === this.fileNumber) {
+        handle(reply)
+      }
     }
   }
 
@@ -57,18 +88,21 @@ class OwnCluster {
     const handleCrash = message => {
       this.send = null
       this.isReady = false
+      this.awaitedReplies = []
       showStatus(message)
     }
     try {
       this.send = startEngine(this.engine.folder, {
-        progress: fraction => showStatus(describeEngineProgress(fraction)),
+        progress: fraction => this.text !== '' && showStatus(describeEngineProgress(fraction)),
         ready: () => {
           this.isReady = true
-          this.send({cluster: this.text})
+          if (this.text !== '') {
+            this.request({cluster: this.text})
+          }
         },
-        cluster: summary => this.showCluster(summary),
-        case: outcome => this.addOutcome(outcome),
-        error: showStatus,
+        cluster: this.unlessOutdated(summary => this.showCluster(summary)),
+        case: this.unlessOutdated(outcome => this.addOutcome(outcome)),
+        error: this.unlessOutdated(showStatus),
         crash: handleCrash,
       })
     } catch (error) {
@@ -77,7 +111,6 @@ class OwnCluster {
   }
 
   showCluster({nodes, pods, losses, notModelled}) {
-    this.isReplacingCluster = false
     this.status.textContent = `${formatCount(nodes, 'node')}, ${formatCount(pods, 'pod')}. Choose what is lost.`
     for (const failure of losses) {
       const button = createButton(site.element('b', '', failure), () => this.choose(failure))
@@ -96,14 +129,11 @@ class OwnCluster {
 
   simulateNext() {
     if (this.queue.length > 0) {
-      this.send({lose: this.queue[0]})
+      this.request({lose: this.queue[0]})
     }
   }
 
   addOutcome(outcome) {
-    if (this.isReplacingCluster) {
-      return
-    }
     const failure = this.queue.shift()
     this.outcomes.set(failure, outcome)
     this.choices.querySelector(`[value="${CSS.escape(failure)}"] small`).textContent = summarizeOutcome(outcome)
@@ -168,7 +198,10 @@ function summarizeOutcome(outcome) {
   return `${outcome.api > 0 ? 'the API is down, ' : ''}${summarizeWorkloads(outcome)}`
 }
 
-function summarizeWorkloads({workloads, notExamined}) {
+function summarizeWorkloads({workloads, examinedCount, notExamined}) {
+  if (examinedCount === 0) {
+    return notExamined.length > 0 ? 'no workload could be examined' : 'the file has no workload'
+  }
   if (workloads.length === 0) {
     return notExamined.length > 0 ? 'no examined workload loses a pod' : 'no workload loses a pod'
   }
@@ -177,11 +210,11 @@ function summarizeWorkloads({workloads, notExamined}) {
   const effect = down > 0
     ? `${formatCount(down, 'workload')} down`
     : `${formatCount(workloads.length, 'workload')} with fewer pods`
-  return incomplete > 0 ? `${effect}, ${incomplete} not complete again after 10 minutes` : effect
+  return incomplete > 0 ? `${effect}, ${incomplete} not recovered after 10 minutes` : effect
 }
 
 function createWorkloadTable(workloads) {
-  const headings = ['workload', 'fewest pods', 'down for', 'all back after', 'why pods are missing in the end']
+  const headings = ['workload', 'fewest pods', 'down for', 'all back after', 'why']
   const head = site.element('thead', '', site.element('tr', '', ...headings.map(text => site.element('th', '', text))))
   const body = site.element('tbody', '', ...workloads.map(createWorkloadRow))
   const wrapper = site.element('div', 'wide', site.element('table', 'own-workloads', head, body))
@@ -191,12 +224,15 @@ function createWorkloadTable(workloads) {
 
 function createWorkloadRow(workload) {
   // The scheduler's reason ends with what else it has tried.
-  const reason = workload.notRescheduled[0]?.why.split(/ no new claims| preemption:/)[0] ?? ''
+  const whyMissing = workload.notRescheduled[0]?.why.split(/ no new claims| preemption:/)[0]
+  const whyDown = workload.needs.length > 0 ? `it needs ${workload.needs.join(' and ')}` : ''
+  const reason = [whyDown, whyMissing, workload.sideEffect].filter(Boolean).join('; ')
+  const downtime = `${workload.stillDown ? 'at least ' : ''}${formatMinutesAndSeconds(workload.down)}`
   return site.element('tr', '',
     site.element('th', '', workload.name),
     site.element('td', '', `${workload.lowest} of ${workload.wanted}`),
-    site.element('td', workload.down ? 'missed' : '', workload.down ? formatMinutesAndSeconds(workload.down) : 'never'),
-    site.element('td', '', workload.recovers ? formatMinutesAndSeconds(workload.below) : 'not in 10:00'),
+    site.element('td', workload.down ? 'missed' : '', workload.down ? downtime : 'never'),
+    site.element('td', '', workload.recovers ? formatMinutesAndSeconds(Math.max(workload.below, workload.down)) : 'not in 10:00'),
     site.element('td', '', reason))
 }
 
