@@ -47,7 +47,7 @@ files:
   admin:
     backup.sh: |
       # typed on each machine of etcd
-      export ETCDCTL_API=3 # needed before etcd 3.4
+      etcdutl version > /dev/null 2>&1 || export ETCDCTL_API=3 # for old releases of etcd
       export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
       if [ -d /etc/etcd ]; then # etcd is a service
         export ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key

@@ -25,7 +25,7 @@ files:
   admin:
     lead.sh: |
       # makes the etcd member on the given machine the leader
-      export ETCDCTL_API=3 # needed before etcd 3.4
+      etcdutl version > /dev/null 2>&1 || export ETCDCTL_API=3 # for old releases of etcd
       export ETCDCTL_ENDPOINTS=https://cp-1:2379,https://cp-2:2379,https://witness:2379
       export ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key
       etcdctl move-leader $(etcdctl member list | grep " $1," | cut -d, -f1)

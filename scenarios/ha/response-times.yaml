@@ -37,7 +37,7 @@ steps:
     run: |
       pki=/etc/kubernetes/pki/etcd; own=server
       [ ! -d /etc/etcd ] || { pki=/etc/etcd; own=etcd-server; }
-      export ETCDCTL_API=3 # needed before etcd 3.4
+      etcdutl version > /dev/null 2>&1 || export ETCDCTL_API=3 # for old releases of etcd
       export ETCDCTL_CACERT=$pki/ca.crt ETCDCTL_CERT=$pki/$own.crt ETCDCTL_KEY=$pki/$own.key
       etcdctl --endpoints https://127.0.0.1:2379 member list > members
       all=$(cut -d, -f5 members | xargs | tr ' ' ,)

@@ -13,7 +13,8 @@ import (
 )
 
 // A scenario's steps and the user's commands share one shell. A step is displaced, and gets a shell of its own, if the user types while
-// it runs or is logged in to another machine. This file gives a notice where that changes what a later step does.
+// it runs or is logged in to another machine. This file gives a notice if a later step then misses a login or a variable that it
+// names. Lost functions, working directories and variables that only programs read are not noticed.
 
 const sharedShellRealEffect = "without your commands, the steps would share one shell"
 
@@ -123,7 +124,7 @@ func shellVariablesOf(script string) (assigned, needed []string) {
 			if n.Param != nil {
 				read(n.Param)
 			}
-		case *syntax.ArithmExp: // Here, a variable needs no dollar sign.
+		case *syntax.ArithmExp, *syntax.ArithmCmd: // Here, a variable needs no dollar sign.
 			for inner := range syntax.Preorder(n) {
 				if name, ok := inner.(*syntax.Lit); ok {
 					read(name)

@@ -272,6 +272,9 @@ func TestResetKeepsTheScenarioOfALinkAndBackReturnsToTheSession(t *testing.T) {
 	page.Wait(`location.hash.startsWith('#node-failure@2:00') && !location.hash.includes('mine')`)
 	page.Evaluate(`history.back()`, nil)
 	page.WaitForText(terminalRows, "echo mine > file")
+	page.waitForPrompt()
+	page.Click(".console-tools button:nth-child(5)")
+	page.Wait(`location.hash.startsWith('#node-failure@2:00') && !location.hash.includes('mine')`)
 }
 
 func TestNanoDoesNotSaveUnderItsOwnNameIfAnotherIsTyped(t *testing.T) {
@@ -430,6 +433,6 @@ func TestUploadedClusterStaysInBrowser(t *testing.T) {
 	drop("")
 	page.WaitForText("#own [role=status]", "mine.yaml is empty")
 	drop(node) // The engine is still busy with the first cluster.
-	page.WaitForText(".own-details h3", "the file has no workload")
+	page.WaitForText(".own-details h3", "the file has no running workload")
 	assert.NotContains(t, page.Text(".own-failures"), "zone/a")
 }

@@ -83,7 +83,7 @@ func dd(c *programCall) int {
 		if !disk.Exists(full) && c.Env.OpenExtents(full) == nil && o.from != "/dev/null" {
 			return c.Failf(1, "dd: failed to open '%s': No such file or directory", o.from)
 		}
-		if source, isOpaque := disk.ReadOpaque(full); isOpaque && (o.to == "/dev/null" || o.copiesToStartOfFile()) {
+		if source, isOpaque := disk.ReadOpaque(full); isOpaque && (o.to == "/dev/null" || o.replacesFileWithInput()) {
 			input = c.Env.NewPipeFromExtents(hardware.AsLargeFile(source).Extents...) // only the length matters
 		} else {
 			input, _ = c.Open(o.from)
@@ -125,9 +125,9 @@ func dd(c *programCall) int {
 	return status
 }
 
-// copiesToStartOfFile reports whether dd writes the start of its input to the start of a file.
-func (o *ddOptions) copiesToStartOfFile() bool {
-	return o.to != "" && o.to != "/dev/stdout" && o.skip == 0 && o.seek == 0 && !(o.appends && o.noTruncate)
+// replacesFileWithInput reports whether dd replaces the content of an ordinary file with the start of its input.
+func (o *ddOptions) replacesFileWithInput() bool {
+	return o.to != "" && !strings.HasPrefix(o.to, "/dev/") && o.skip == 0 && o.seek == 0 && !o.noTruncate
 }
 
 // copyToFile copies the input to the output file and returns the number of bytes written. old is the file's previous content.
@@ -140,7 +140,9 @@ func (o *ddOptions) copyToFile(c *programCall, input *program.Pipe, old *hardwar
 	}
 	if source, ok := disk.ReadOpaque(c.Env.PathOnMachine(o.from)); ok && o.skip == 0 && start == 0 {
 		written = min(source.Size(), o.blocksToBytes(o.count))
-		return written, disk.Write(full, source.Truncated(written))
+		if !o.noTruncate || written >= old.Size() {
+			return written, disk.Write(full, source.Truncated(written))
+		}
 	}
 	if opaque, ok := disk.ReadOpaque(full); ok && (o.noTruncate || start > 0) {
 		return o.overwriteOpaque(c, input, opaque, start)

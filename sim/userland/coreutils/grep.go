@@ -1,6 +1,7 @@
 package coreutils
 
 import (
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,8 +117,9 @@ func (g *grepRun) expandDirs(names []string) []string {
 // readText is like ReadFile, but takes a program, or with -I any binary file, to have no matches. Other binary files, such as etcd's
 // database, hold the cluster's objects, so ReadFile gives a notice for them.
 func (g *grepRun) readText(name string) (text string, ok bool) {
-	isProgram := g.Env.Machine.Disk().IsExecutable(g.Env.PathOnMachine(name))
-	content, _ := g.Env.Machine.Disk().Read(g.Env.PathOnMachine(name)) // nil if there is no such file
+	full := g.Env.PathOnMachine(name)
+	isProgram := strings.HasSuffix(path.Dir(full), "bin") && g.Env.Machine.Disk().IsExecutable(full)
+	content, _ := g.Env.Machine.Disk().Read(full) // nil if there is no such file
 	if hardware.IsBinary(content) && (isProgram || g.skipsBinaryFiles) {
 		return "", true
 	}

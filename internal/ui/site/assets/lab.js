@@ -7,7 +7,7 @@ class Playground {
   constructor(host, engine, request, onLink = () => {}) {
     this.host = host
     this.firstRequest = request
-    this.beforeReset = () => {}
+    this.beforeRestart = () => {} // called before a button replaces the session
     this.view = 'prompt'
     this.stage = null
     this.shown = null // the virtual time and the step IDs of the session's last scene; null before the first
@@ -51,7 +51,7 @@ class Playground {
   }
 
   reset() {
-    this.beforeReset()
+    this.beforeRestart()
     this.open(this.firstRequest)
   }
 
@@ -59,6 +59,7 @@ class Playground {
   // reader keeps their place in the page.
   runDocked(link, command) {
     if (link !== this.firstRequest.link) {
+      this.beforeRestart()
       this.open({link})
     }
     this.setDocked(true)
@@ -137,10 +138,6 @@ function linkInAddress() {
   }
 }
 
-function scenarioOfLink(link) {
-  return link.split(/[@?]/)[0]
-}
-
 // linkWithoutCommands returns the link to a session's scenario with its settings. A link without commands is returned as it is.
 function linkWithoutCommands(link) {
   const settings = link.includes('?') ? link.slice(link.indexOf('?') + 1).split('&') : []
@@ -148,7 +145,7 @@ function linkWithoutCommands(link) {
   if (kept.length === settings.length) {
     return link
   }
-  return scenarioOfLink(link) + (kept.length > 0 ? `?${kept.join('&')}` : '')
+  return link.split(/[@?]/)[0] + (kept.length > 0 ? `?${kept.join('&')}` : '')
 }
 
 // addRunButtons puts a button after each command of a chapter's transcripts. A transcript belongs to the cluster of the
@@ -202,17 +199,23 @@ function setUpScenarioPlayground(host) {
 
 // setUpLinkedPlayground fills the playground of any other page. The page's address always leads to its present moment.
 function setUpLinkedPlayground(host) {
-  const keepInAddress = link => history.replaceState(history.state, '', `#${encodeURI(link)}`)
-  const link = linkInAddress() || host.dataset.first
-  const playground = new Playground(host, engineOf(host), {link}, keepInAddress)
-  const isOwnScenario = scenarioOfLink(link) === scenarioOfLink(host.dataset.first)
-  playground.firstRequest = {link: isOwnScenario ? host.dataset.first : linkWithoutCommands(link)}
-  playground.beforeReset = () => history.pushState(history.state, '') // The address is the session's only copy, so let Back return to it.
+  // Each entry of the browser's history remembers where its session began. A link from elsewhere begins without its commands.
+  const keepInAddress = link => history.replaceState({...history.state, start: playground.firstRequest.link}, '', `#${encodeURI(link)}`)
+  const startOf = link => ({link: history.state?.start ?? linkWithoutCommands(link)})
+  const firstLink = linkInAddress() || host.dataset.first
+  const playground = new Playground(host, engineOf(host), {link: firstLink}, keepInAddress)
+  playground.firstRequest = startOf(firstLink)
+  playground.beforeRestart = () => {
+    if (linkInAddress().includes('do=')) { // The address is the session's only copy, so let Back return to it.
+      history.pushState(history.state, '')
+    }
+  }
   addEventListener('hashchange', () => {
     const link = linkInAddress()
     if (link) {
+      const start = startOf(link)
       playground.open({link})
-      playground.firstRequest = {link: linkWithoutCommands(link)}
+      playground.firstRequest = start
       host.scrollIntoView({block: 'nearest'})
     }
   })

@@ -200,7 +200,7 @@ function summarizeOutcome(outcome) {
 
 function summarizeWorkloads({workloads, examinedCount, notExamined}) {
   if (examinedCount === 0) {
-    return notExamined.length > 0 ? 'no workload could be examined' : 'the file has no workload'
+    return notExamined.length > 0 ? 'no workload could be examined' : 'the file has no running workload'
   }
   if (workloads.length === 0) {
     return notExamined.length > 0 ? 'no examined workload loses a pod' : 'no workload loses a pod'
