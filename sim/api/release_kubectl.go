@@ -16,6 +16,7 @@ type KubectlBehavior struct {
 	ExecUsesWebSockets          bool   // exec and attach use WebSockets; with SPDY, a closed connection looks like success
 	PortForwardExitsOnError     bool   // kubectl port-forward fails when it cannot forward a connection or loses the pod
 	WaitTakesMultipleConditions bool   // the --for of kubectl wait may be repeated
+	WaitForJSONPath             bool   // kubectl wait has --for jsonpath; ksim accepts it in all releases
 	LogsFollowRetries           bool   // kubectl logs -f repeats a request that the server rejects
 	APIResourcesAsJSON          bool   // kubectl api-resources has the output formats json and yaml
 	KYAMLOutput                 bool   // --output=kyaml exists
@@ -65,6 +66,7 @@ func kubectlBehaviorOf(minor int) KubectlBehavior {
 		ExecUsesWebSockets:          minor >= 30,
 		PortForwardExitsOnError:     minor >= 23,
 		WaitTakesMultipleConditions: minor >= 36,
+		WaitForJSONPath:             minor >= 23,
 		LogsFollowRetries:           minor >= 36,
 		APIResourcesAsJSON:          minor >= 34,
 		KYAMLOutput:                 minor >= 35,

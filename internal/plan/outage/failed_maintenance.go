@@ -1,14 +1,14 @@
 package outage
 
 import (
+	"fmt"
 	"strings"
-
-	"ksim/internal/report/layout"
 )
 
 // failedMaintenance returns a conclusion for each kind of planned work after which some kubelets do not run. A flag that the next release
 // has removed does that, for example.
 func (s *Study) failedMaintenance() []Conclusion {
+	const maxNamed = 3 // more nodes are only counted
 	var all []Conclusion
 	for _, g := range s.correlatedUnitGroups {
 		for _, i := range g.unitIndexes {
@@ -17,8 +17,12 @@ func (s *Study) failedMaintenance() []Conclusion {
 					continue
 				}
 				work := s.failureUnitsOf(failureSequence{i})[0].Name
+				nodes := joinWords(o.StoppedKubelets, "and")
+				if len(o.StoppedKubelets) > maxNamed {
+					nodes = fmt.Sprintf("%d nodes", len(o.StoppedKubelets))
+				}
 				all = append(all, Conclusion{
-					Text: "after " + work + ", no kubelet runs on " + layout.JoinTruncatedList(o.StoppedKubelets, 3),
+					Text: "after " + work + ", no kubelet runs on " + nodes,
 					Runs: []string{StudyRun{s, failureSequence{i}, uint64(n + 1)}.Command()},
 				})
 				break

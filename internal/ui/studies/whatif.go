@@ -191,8 +191,7 @@ func (o *WhatifOptions) simulateForReport(runs *whatifRuns, c *scenario.ClusterC
 			return report, cli.InternalError(err)
 		}
 		report.Assumed = whatif.MaintenanceAssumptions(c, report.Assumed)
-		const firstWithAllCommands = 23 // kubectl wait --for jsonpath came with v1.23, and rollout restart with v1.15
-		if len(report.Plan.First) > 0 && d.Release().Minor < firstWithAllCommands {
+		if len(report.Plan.First) > 0 && !d.Release().Kubectl.WaitForJSONPath { // the newest feature that a plan uses
 			report.Assumed = append(slices.Clip(report.Assumed), "the commands of the plan are run with kubectl v1.23 or later; "+
 				"the kubectl of this cluster's release may lack some of them")
 		}
