@@ -92,7 +92,10 @@ func (i *initRun) createAdminRoleBinding() {
 			request.Timeout = requestTimeout
 			// A server that has just started refuses all requests until it has read its roles. Other errors are left to the phase itself.
 			i.pollUntil(time.Minute, apiRetryInterval, func() bool {
-				_, err := i.client.Do(i.proc, request)
+				_, err := i.getObject(request.Resource, "", request.Name)
+				if api.IsNotFound(err) {
+					_, err = i.client.Do(i.proc, request)
+				}
 				return !apierrors.IsForbidden(err)
 			})
 		}
