@@ -15,7 +15,12 @@ steps:
       rm -rf /var/lib/etcd/member
       mv off/* /etc/kubernetes/manifests/
       sleep 40
-  - {run: kubectl --server https://cp-2:6443 get configmap -n kube-system kubeadm-config, exit: 1, output: NotFound}
+  # The empty cluster also lacks the ClusterRoleBinding that admin.conf needs.
+  - {run: kubectl --server https://cp-2:6443 get configmap -n kube-system kubeadm-config, exit: 1, output: Forbidden}
+  - on: cp-1
+    run: kubectl --kubeconfig /etc/kubernetes/super-admin.conf --server https://cp-2:6443 get configmap -n kube-system kubeadm-config
+    exit: 1
+    output: NotFound
   - {run: kubectl --server https://cp-1:6443 get configmap -n kube-system kubeadm-config}
 expect:
   - {name: the emptied node is healthy, finally: 'api.ready["cp-2"]', steady: true}

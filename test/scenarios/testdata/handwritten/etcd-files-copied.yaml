@@ -24,7 +24,9 @@ steps:
   - name: it is restored without
     at: 65s
     on: cp-1
-    run: etcdutl snapshot restore /root/copied.db --data-dir /root/restored --skip-hash-check
+    run: |
+      rm -r /root/restored # left behind by the first attempt
+      etcdutl snapshot restore /root/copied.db --data-dir /root/restored --skip-hash-check
     output: restored snapshot
   - name: etcd is stopped, defragmented, and gets its old files back
     at: 70s

@@ -44,8 +44,14 @@ steps:
       ssh worker-1 systemctl restart kubelet
       ssh worker-2 systemctl restart kubelet
       ssh cp-1 systemctl restart kubelet
-  - name: nothing is left
+  - name: admin.conf gets its permissions back
     after: 1m
+    on: cp-1
+    run: |
+      kubectl --kubeconfig /etc/kubernetes/super-admin.conf create clusterrolebinding kubeadm:cluster-admins \
+        --clusterrole cluster-admin --group kubeadm:cluster-admins
+  - name: nothing is left
+    after: 0s
     run: kubectl get deployments,configmaps --field-selector metadata.name!=kube-root-ca.crt
     output: No resources found
   - name: restore
