@@ -18,7 +18,6 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/node/containerd"
 )
 
 // Object is a Kubernetes object. A built-in kind is a pointer to its type in k8s.io/api, such as *corev1.Pod. A custom
@@ -74,7 +73,7 @@ func (c *Client) List(example Object, namespace string, selector labels.Selector
 func (c *Client) Create(obj Object) error { return c.sendWriteRequest(api.Create, "", obj) }
 
 // Update replaces the stored object with obj, and overwrites obj with the result. It fails with a conflict if obj's
-// resourceVersion is out of date. A changed spec gives the same notices about programs as in Create.
+// resourceVersion is out of date. An added or changed container gives the same notices about programs as in Create.
 func (c *Client) Update(obj Object) error { return c.sendWriteRequest(api.Update, "", obj) }
 
 // UpdateStatus is like Update for the status subresource.
@@ -115,13 +114,9 @@ func (c *Client) sendWriteRequest(verb api.Verb, subresource string, obj Object)
 	if err != nil {
 		return err
 	}
-	if verb == api.Create {
-		// kubectl prints these as warnings, but a controller has no output.
-		for _, warning := range c.controller.images.SimulationWarningsFor(response.Object) {
-			c.controller.process.ReportUnmodeled(warning, "")
-		}
-	} else if response.Object.GetGeneration() > obj.GetGeneration() { // the spec has changed
-		containerd.ReportUnsimulatedPrograms(c.controller.process.Machine(), response.Object)
+	// kubectl prints these as warnings, but a controller has no output.
+	for _, warning := range c.controller.images.SimulationWarningsFor(response) {
+		c.controller.process.ReportUnmodeled(warning, "")
 	}
 	deepCopyInto(obj, response.Object)
 	return nil

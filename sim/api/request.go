@@ -1,6 +1,7 @@
 package api
 
 import (
+	"net/http"
 	"strings"
 	"time"
 
@@ -161,6 +162,7 @@ func (r *Request) TLSClient() *hardware.TLSClient { return r.TLS }
 // *errors.StatusError.
 type Response struct {
 	Object          Object        // the result of a request for a single object
+	Previous        Object        // what Object has replaced, for an update or patch; real API servers do not send it
 	Items           []Object      // the result of a list
 	Snapshot        *Snapshot     // may take the place of Items if the request has a Subscription
 	Table           *metav1.Table // the object or items as a table, if Request.AsTable was set
@@ -181,6 +183,11 @@ type Response struct {
 	// WatchCacheObjectCounts holds the number of objects in each watch cache, keyed by names such as jobs.batch. It is set for
 	// /metrics requests from external clients.
 	WatchCacheObjectCounts map[string]int
+}
+
+// HasWrittenObject reports whether the request has created, updated or patched Object, or would have but for a dry run.
+func (r *Response) HasWrittenObject() bool {
+	return r.Object != nil && (r.Status == http.StatusCreated || r.Previous != nil)
 }
 
 // HTTPStatus implements hardware.HTTPResponse.

@@ -204,7 +204,7 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	if stored.GetGeneration() != old.GetGeneration() || q.Resource == api.Services {
 		q.addWarnings(p, stored)
 	}
-	return &api.Response{Object: stored, Status: 200}, nil
+	return &api.Response{Object: stored, Previous: old, Status: 200}, nil
 }
 
 // notSimulatedWarning returns a warning if a real cluster would act on the new object but ksim does not, and "" otherwise.

@@ -122,10 +122,10 @@ func (e *httpExchange) serve() (err error) {
 		e.call.TraceFailedRequest(traceEvent, err)
 		return err
 	}
-	if e.request.Verb == api.Create && resp.Object != nil {
-		e.addWarnings(e.imageRegistry.SimulationWarningsFor(resp.Object)...)
+	if resp.HasWrittenObject() {
+		e.addWarnings(e.imageRegistry.SimulationWarningsFor(resp)...)
 		if !e.request.DryRun {
-			containerd.ReportUnsimulatedPrograms(e.ClientProcess.Machine(), resp.Object)
+			containerd.ReportUnsimulatedPrograms(e.ClientProcess.Machine(), resp)
 		}
 	}
 	return e.writeResponse(resp)

@@ -168,34 +168,63 @@ func isInitOrJobContainer(pod *corev1.Pod, name string) bool {
 	return slices.ContainsFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Job" })
 }
 
-// ReportUnsimulatedPrograms gives a notice for each container of an object whose program ksim does not run. m is the machine of the client
-// that has written the object. Each notice has the text of a warning of SimulationWarningsFor.
-func ReportUnsimulatedPrograms(m *hardware.Machine, obj api.Object) {
-	for _, warning := range unsimulatedProgramsOf(obj) {
+// ReportUnsimulatedPrograms gives a notice for each container that a write has added to an object or changed, if ksim does not run its
+// program. m is the machine of the client, and written is the response to its request. Each notice has the text of a warning of
+// SimulationWarningsFor.
+func ReportUnsimulatedPrograms(m *hardware.Machine, written *api.Response) {
+	for _, warning := range newUnsimulatedPrograms(written) {
 		m.ReportUnmodeled(warning, "")
 	}
 }
 
-func unsimulatedProgramsOf(obj api.Object) []string {
-	t := api.PodTemplateOf(obj)
-	if t == nil {
+// newUnsimulatedPrograms returns the UnsimulatedProgramWarnings of a written object, except for those that applied to the same
+// container, with the same image and command, before the write.
+func newUnsimulatedPrograms(written *api.Response) []string {
+	template := api.PodTemplateOf(written.Object)
+	if template == nil {
 		return nil
 	}
-	res := api.ResourceOf(obj)
-	return UnsimulatedProgramWarnings(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
+	res := api.ResourceOf(written.Object)
+	isJob := res == api.Jobs || res == api.CronJobs
+	warnings := UnsimulatedProgramWarnings(template.Annotations, &template.Spec, isJob)
+	if written.Previous == nil || len(warnings) == 0 {
+		return warnings
+	}
+	previous := api.PodTemplateOf(written.Previous)
+	unchanged := previous.Spec
+	unchanged.InitContainers = unchangedContainers(previous.Spec.InitContainers, template.Spec.InitContainers)
+	unchanged.Containers = unchangedContainers(previous.Spec.Containers, template.Spec.Containers)
+	known := UnsimulatedProgramWarnings(previous.Annotations, &unchanged, isJob)
+	return slices.DeleteFunc(warnings, func(warning string) bool { return slices.Contains(known, warning) })
 }
 
-// SimulationWarningsFor returns warnings about the containers in a new object that ksim simulates only partially.
-func (r *ImageRegistry) SimulationWarningsFor(obj api.Object) []string {
-	t := api.PodTemplateOf(obj)
-	if t == nil {
+// unchangedContainers returns the containers of before that after has with the same name, image and command.
+func unchangedContainers(before, after []corev1.Container) []corev1.Container {
+	return slices.DeleteFunc(slices.Clone(before), func(old corev1.Container) bool {
+		return !slices.ContainsFunc(after, func(c corev1.Container) bool {
+			return c.Name == old.Name && c.Image == old.Image && slices.Equal(commandOf(&c), commandOf(&old))
+		})
+	})
+}
+
+// SimulationWarningsFor returns warnings about the containers that a write has added to an object or changed, if ksim simulates them
+// only partially. written is the response to a create, update or patch request.
+func (r *ImageRegistry) SimulationWarningsFor(written *api.Response) []string {
+	template := api.PodTemplateOf(written.Object)
+	if template == nil {
 		return nil
 	}
-	list := unsimulatedProgramsOf(obj)
-	for _, image := range UnmodeledServerImages(t.Annotations, &t.Spec) {
-		if r.MarkImageWarned(image) {
-			list = append(list, UnmodeledServerWarning(image))
+	warnings := newUnsimulatedPrograms(written)
+	if written.Previous != nil {
+		// A rollout from one unknown image to the next does not repeat the warning.
+		if previous := api.PodTemplateOf(written.Previous); len(UnmodeledServerImages(previous.Annotations, &previous.Spec)) > 0 {
+			return warnings
 		}
 	}
-	return list
+	for _, image := range UnmodeledServerImages(template.Annotations, &template.Spec) {
+		if r.MarkImageWarned(image) {
+			warnings = append(warnings, UnmodeledServerWarning(image))
+		}
+	}
+	return warnings
 }

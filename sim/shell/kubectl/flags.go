@@ -367,10 +367,10 @@ func (k *kubectl) sendRequest(r *api.Request) (*api.Response, error) {
 	}
 	if err == nil {
 		k.warnFromServer(resp.Warnings...)
-		if r.Verb == api.Create {
-			k.warn(admin.ClusterOf(k.Env).Registry().SimulationWarningsFor(r.Object)...)
+		if resp.HasWrittenObject() {
+			k.warn(admin.ClusterOf(k.Env).Registry().SimulationWarningsFor(resp)...)
 			if !r.DryRun {
-				containerd.ReportUnsimulatedPrograms(k.Env.Machine, r.Object)
+				containerd.ReportUnsimulatedPrograms(k.Env.Machine, resp)
 			}
 		}
 	}
