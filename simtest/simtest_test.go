@@ -176,6 +176,13 @@ func TestCommandsThatDisplaceStepsGiveANoticeIfThatMatters(t *testing.T) {
 		{"undisturbed", "{at: 10s, run: N=1}, {at: 20s, run: echo x$N, output: x1}", []string{"wait 30s"}, ""},
 		{"set in a displaced step", "{at: 10s, run: N=1; sleep 5}, {at: 20s, run: N=$((N+1))}", []string{"wait 12s", "wait 20s"}, "do not see $N"},
 		{"read in a displaced step", "{at: 10s, run: N=1}, {at: 20s, run: echo $N}", []string{"wait 15s", "ssh cp-1", "wait 20s"}, "do not see $N"},
+		{"function", "{at: 10s, run: 'f() { true; }; sleep 5'}, {at: 20s, run: f}", []string{"wait 12s", "wait 20s"}, "do not see the function f"},
+		{"directory", "{at: 10s, run: cd /tmp; sleep 5}, {at: 20s, run: ls}", []string{"wait 12s", "wait 20s"}, "do not see the working directory"},
+		{"exported", "{at: 10s, run: export KUBECONFIG=/x}, {at: 20s, run: env}", []string{"wait 15s", "ssh cp-1", "wait 9s"},
+			"do not see $KUBECONFIG"},
+		{"directory left again", "{at: 10s, run: cd /tmp}, {at: 11s, run: cd}, {at: 20s, run: pwd, output: /root}",
+			[]string{"wait 15s", "ssh cp-1", "wait 20s"}, ""},
+		{"directory of a subshell", "{at: 10s, run: (cd /tmp; sleep 5)}, {at: 20s, run: ls}", []string{"wait 12s", "wait 20s"}, ""},
 		{"set again", "{at: 10s, run: i=1}, {at: 20s, run: 'seq 2 | while read i; do echo $i; done'}", []string{"ssh cp-1", "wait 30s"}, ""},
 		{"displaced step logs out", "{at: 10s, run: ssh worker-1}, {at: 20s, run: sleep 5; exit}, {at: 40s, run: hostname, output: admin}",
 			[]string{"wait 22s", "wait 30s"}, ""},
@@ -202,5 +209,14 @@ func TestCommandsThatDisplaceStepsGiveANoticeIfThatMatters(t *testing.T) {
 
 func TestAProgramThatIsNotSimulatedFailsAStrictTest(t *testing.T) {
 	_, errors := runRecorded(t, Options{Strict: true}, "kubectl create job m --image=example.com/migrate -- /migrate")
+	assert.Contains(t, errors, "ksim does not run migrate")
+}
+
+func TestAChangeToAProgramThatIsNotSimulatedFailsAStrictTest(t *testing.T) {
+	const create = "kubectl create deployment web --image=nginx"
+	_, errors := runRecorded(t, Options{Strict: true}, create+" && kubectl set image deployment/web nginx=nginx:1.28")
+	assert.Empty(t, errors)
+	_, errors = runRecorded(t, Options{Strict: true}, create+` && kubectl patch deployment web -p \
+		'{"spec": {"template": {"spec": {"initContainers": [{"name": "m", "image": "example.com/m", "command": ["/migrate"]}]}}}}'`)
 	assert.Contains(t, errors, "ksim does not run migrate")
 }

@@ -28,7 +28,7 @@ func (s *Session) Complete(line string) (at int, words []string) {
 	for len(fields) > 1 && strings.Contains(fields[0], "=") {
 		fields = fields[1:]
 	}
-	s = s.innermost()
+	s = s.Innermost()
 	for _, word := range s.completionCandidates(fields[:len(fields)-1], prefix) {
 		if strings.HasPrefix(word, prefix) && !slices.Contains(words, word) {
 			words = append(words, word)

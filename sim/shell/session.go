@@ -183,10 +183,10 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 	}
 	writeStderr := func(text string) { _, _ = io.WriteString(streams.Stderr, text) } // writes to a buffer cannot fail
 	if s.Interactive {
-		at := s.innermost()
+		at := s.Innermost()
 		at.History = append(at.History, text)
 	}
-	file, err := parseScript(text, s.innermost().Vars)
+	file, err := parseScript(text, s.Innermost().Vars)
 	switch {
 	case err != nil:
 		writeStderr("bash: " + err.Error() + "\n")
@@ -330,8 +330,8 @@ func (s *Session) IsRunning(p *sim.Proc) bool {
 // HasNestedShell reports whether a nested shell is open, so that exit would return to this session instead of ending it.
 func (s *Session) HasNestedShell() bool { return s.nestedSession != nil }
 
-// innermost returns the most deeply nested session, in which the next command would run.
-func (s *Session) innermost() *Session {
+// Innermost returns the most deeply nested session, in which the next command would run.
+func (s *Session) Innermost() *Session {
 	for s.nestedSession != nil {
 		s = s.nestedSession
 	}
@@ -340,7 +340,7 @@ func (s *Session) innermost() *Session {
 
 // CurrentMachineAndDir returns the machine on which the next command would run, and the working directory as a prompt shows it.
 func (s *Session) CurrentMachineAndDir() (machine, dir string) {
-	s = s.innermost()
+	s = s.Innermost()
 	dir = s.Dir
 	if rest, ok := strings.CutPrefix(dir, HomeDir); ok {
 		dir = "~" + rest
@@ -352,7 +352,7 @@ func (s *Session) CurrentMachineAndDir() (machine, dir string) {
 }
 
 // Variable returns the value of a shell variable as the next command would see it, or "" if it is unset.
-func (s *Session) Variable(name string) string { return s.innermost().VarValue(name) }
+func (s *Session) Variable(name string) string { return s.Innermost().VarValue(name) }
 
 // hasOnlyFaultCommands reports whether a script consists only of fault commands, which do not need the session's machine to be
 // up.

@@ -159,7 +159,8 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	s.When = ""
 	s.Timeout = nil
 	needsOwnShell := s.Machine == "" && !r.sharedShellIsOnMachineOfSteps(s.Name)
-	r.reportLostVariables(s, needsOwnShell)
+	r.reportLostDefinitions(s, needsOwnShell)
+	r.reportLostContext(s, needsOwnShell)
 	if needsOwnShell { // The user stays logged in to their machine.
 		s.Machine, s.Background = spec.AdminMachineName, true
 	}

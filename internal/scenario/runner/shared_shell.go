@@ -3,18 +3,18 @@ package runner
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
-
-	"mvdan.cc/sh/v3/syntax"
 
 	"ksim/internal/scenario"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/shell"
 	"ksim/sim/userland/bash"
 )
 
 // A scenario's steps and the user's commands share one shell. A step is displaced, and gets a shell of its own, if the user types while
-// it runs or is logged in to another machine. This file gives a notice if a later step then misses a login or a variable that it
-// names. Lost functions, working directories and variables that only programs read are not noticed.
+// it runs or is logged in to another machine. This file gives a notice if a later step then misses what an earlier one has
+// set up: a login, a working directory, an exported variable, or a function or variable that the later step names.
 
 const sharedShellRealEffect = "without your commands, the steps would share one shell"
 
@@ -50,22 +50,76 @@ func (r *ScenarioRun) sharedShellIsOnMachineOfSteps(step string) bool {
 	return shared == rs.machine
 }
 
-// reportLostVariables gives a notice for each variable that a step is about to read, if an earlier step has set it in another shell.
-func (r *ScenarioRun) reportLostVariables(step scenario.Step, isDisplaced bool) {
-	_, needed := shellVariablesOf(step.Run)
+// reportLostDefinitions gives a notice for each variable or function that a step is about to use, if an earlier step has defined it in
+// another shell.
+func (r *ScenarioRun) reportLostDefinitions(step scenario.Step, isDisplaced bool) {
+	_, needed := bash.DefinitionsOf(step.Run)
 	for _, earlier := range slices.Backward(r.steps.foregroundStepsIn(shellMachineOf(&step))) {
 		if len(needed) == 0 {
 			return
 		}
-		assigned, _ := shellVariablesOf(earlier.Run)
+		assigned, _ := bash.DefinitionsOf(earlier.Run)
 		needed = slices.DeleteFunc(needed, func(name string) bool {
 			isAssigned := slices.Contains(assigned, name)
 			if isAssigned && (isDisplaced || r.steps.isDisplaced(earlier)) {
-				r.Kernel.ReportUnmodeled("", fmt.Sprintf("later steps do not see $%s, which the step %q has set", name, earlier.Name),
-					sharedShellRealEffect)
+				r.reportLostSetting(name, earlier)
 			}
 			return isAssigned
 		})
+	}
+}
+
+// reportLostContext gives a notice if a step is about to run in another working directory than an earlier step has changed to, or without
+// a variable that an earlier step has exported. Any program may depend on these, so the text of the step does not matter.
+func (r *ScenarioRun) reportLostContext(step scenario.Step, isDisplaced bool) {
+	var context map[string]string // a displaced step gets a new shell, which has nothing of what the steps have set up
+	if !isDisplaced {
+		context = programContextOf(r.ShellSession(shellMachineOf(&step)))
+	}
+	isOverridden := map[string]bool{}
+	for _, earlier := range slices.Backward(r.steps.foregroundStepsIn(shellMachineOf(&step))) {
+		for _, name := range slices.Sorted(maps.Keys(earlier.contextChanges)) {
+			if !isOverridden[name] && context[name] != earlier.contextChanges[name] && (isDisplaced || r.steps.isDisplaced(earlier)) {
+				r.reportLostSetting(name, earlier)
+			}
+			isOverridden[name] = true
+		}
+	}
+}
+
+func (r *ScenarioRun) reportLostSetting(name string, earlier *stepRun) {
+	r.Kernel.ReportUnmodeled("", fmt.Sprintf("later steps do not see %s, which the step %q has set", name, earlier.Name),
+		sharedShellRealEffect)
+}
+
+// programContextOf returns what the programs that a session starts inherit from it: the exported variables and, unless it is the home
+// directory, the working directory. The keys are the names that notices use. A missing entry counts as "".
+func programContextOf(session *shell.Session) map[string]string {
+	session = session.Innermost()
+	context := map[string]string{}
+	for _, name := range session.ExportedNames() {
+		if name != "PWD" && name != "OLDPWD" {
+			context["$"+name] = session.VarValue(name)
+		}
+	}
+	if session.Dir != shell.HomeDir {
+		context["the working directory"] = session.Dir
+	}
+	return context
+}
+
+// recordContextChanges records how a step that has just ended has changed its shell's programContextOf.
+func (run *stepRun) recordContextChanges() {
+	if run.session.Innermost() != run.shellBefore {
+		return // The step has logged in or out, which sharedShellIsOnMachineOfSteps deals with.
+	}
+	run.contextChanges = programContextOf(run.session)
+	for name, before := range run.contextBefore { // any order: each entry is independent of the others
+		if after := run.contextChanges[name]; after == before {
+			delete(run.contextChanges, name)
+		} else {
+			run.contextChanges[name] = after // "" if the step has removed it
+		}
 	}
 }
 
@@ -86,51 +140,3 @@ func (ss *stepSequence) isDisplaced(run *stepRun) bool {
 
 // shellMachineOf returns the machine whose shell runs a step. That shell may be logged in elsewhere.
 func shellMachineOf(step *scenario.Step) string { return cmp.Or(step.Machine, spec.AdminMachineName) }
-
-// shellVariablesOf returns the variables that a script assigns, and those that it reads before it has assigned them. Both are nil if the
-// script cannot be parsed.
-func shellVariablesOf(script string) (assigned, needed []string) {
-	file, err := bash.Parse(script, nil)
-	if err != nil {
-		return nil, nil
-	}
-	firstAssignment := map[string]syntax.Pos{}
-	assign := func(name string, end syntax.Pos) {
-		if !slices.Contains(assigned, name) {
-			assigned = append(assigned, name)
-			firstAssignment[name] = end
-		}
-	}
-	read := func(name *syntax.Lit) {
-		if end, isAssigned := firstAssignment[name.Value]; !isAssigned || end.After(name.Pos()) {
-			needed = append(needed, name.Value)
-		}
-	}
-	for node := range syntax.Preorder(file) {
-		switch n := node.(type) {
-		case *syntax.Assign:
-			if n.Name != nil {
-				assign(n.Name.Value, n.End())
-			}
-		case *syntax.WordIter:
-			assign(n.Name.Value, n.End())
-		case *syntax.CallExpr:
-			if len(n.Args) > 0 && n.Args[0].Lit() == "read" {
-				for _, arg := range n.Args[1:] {
-					assign(arg.Lit(), arg.End())
-				}
-			}
-		case *syntax.ParamExp:
-			if n.Param != nil {
-				read(n.Param)
-			}
-		case *syntax.ArithmExp, *syntax.ArithmCmd: // Here, a variable needs no dollar sign.
-			for inner := range syntax.Preorder(n) {
-				if name, ok := inner.(*syntax.Lit); ok {
-					read(name)
-				}
-			}
-		}
-	}
-	return assigned, needed
-}

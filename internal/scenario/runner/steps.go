@@ -48,6 +48,10 @@ type stepRun struct {
 	index                 int // index in the scenario's list of steps
 	ended                 bool
 	interrupted           bool // true if the step was interrupted with Ctrl-C
+
+	shellBefore    *shell.Session    // the innermost shell of session when the step started
+	contextBefore  map[string]string // the programContextOf that shell at that time
+	contextChanges map[string]string // the entries that the step has changed, once it has ended
 }
 
 // scheduleNext schedules the next step. It is called at time zero and whenever a step finishes.
@@ -226,6 +230,7 @@ func (ss *stepSequence) start() {
 		session, run.sessionIfBackgrounded = run.sessionIfBackgrounded, nil
 	}
 	run.session = session
+	run.shellBefore, run.contextBefore = session.Innermost(), programContextOf(session)
 	session.OnJobOutput = run.appendBackgroundOutput
 	if r.options.OnJobOutput != nil {
 		session.OnJobOutput = r.options.OnJobOutput
@@ -306,6 +311,7 @@ func (ss *stepSequence) interruptAt(run *stepRun, at time.Duration) {
 // recordResult stores a finished step's output and exit status, and checks them against the scenario's expectations.
 func (ss *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	run.ended = true
+	run.recordContextChanges()
 	run.result.EndedAt = ss.run.Now()
 	run.result.ExitCode = result.ExitStatus
 	run.result.Stdout = result.Stdout
