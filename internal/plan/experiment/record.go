@@ -28,6 +28,7 @@ type RecordedRun struct {
 	stopAt        time.Duration // the run's runner.Options.StopAt; 0 if unset
 	commands      []*executedCommand
 	workloads     []string
+	delayedProbes []int           // the indexes of the probes with "begins", which the run has started at once
 	eventVersions []*corev1.Event // every version of every Event written during the run
 }
 
@@ -83,6 +84,9 @@ func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*RecordedR
 	probed.Vary = nil // With Vary set, the run would parse the scenario file again and lose the probe start times that are set below.
 	probed.Traffic = slices.Clone(s.Traffic)
 	for i := range probed.Traffic { // start probes early, as the script does, to get a baseline before the first step
+		if probed.Traffic[i].StartAt > 0 {
+			r.delayedProbes = append(r.delayedProbes, i)
+		}
 		probed.Traffic[i].StartAt = 0
 	}
 	run, err := runner.NewRun(&probed, options)

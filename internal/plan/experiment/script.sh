@@ -18,7 +18,7 @@ set -a # steps may start other scripts, which need the functions and variables
 # ---- Your cluster ----
 
 # The second column is the name of the Node. ssh and the other machines must know the machine by that name, too.
-# admin is the machine that this script runs on.
+# admin is the machine that this script runs on. A real name that is in the first column belongs in that very row.
 MACHINES='
 {{machines}}
 '
@@ -59,10 +59,28 @@ seconds() { # of a duration as 1m30s
 hosts() { awk -v k="$1" "NF && !/^#/ && ($2) {print \$2}" <<<"$MACHINES"; } # KEY CONDITION
 host() { hosts "$1" "\$1 == k" | grep . || hosts "$1" "\$2 == k" | grep .; }
 
-renamed() { # replaces the scenario's names of machines by the real ones
-  sed -E "$(awk 'NF && !/^#/ && $1 != $2 && $1 != "admin" {
-    print "s/(^|[^-.[:alnum:]])" $1 "($|[^-.[:alnum:]])/\\1@" NR "@\\2/g"; later = later "s/@" NR "@/" $2 "/g\n"
-  } END {print later}' <<<"$MACHINES")"
+renamed() { # replaces the scenario's names of machines by the real ones, also in the names of static pods, but not of roles
+  local before='(^|[^-.[:alnum:]]|(etcd|kube-apiserver|kube-controller-manager|kube-scheduler|kube-vip)-)' after='($|[^-.[:alnum:]])'
+  sed -E "s,(role|node-role.kubernetes.io)/,&@role-,g
+    $(awk -v before="$before" -v after="$after" 'NF && !/^#/ && $1 != $2 && $1 != "admin" {
+      rule = "s/" before $1 after "/\\1@" NR "@\\3/g"
+      print rule; print rule # twice, because two names in a row share their separator
+      later = later "s/@" NR "@/" $2 "/g\n"
+    } END {print later}' <<<"$MACHINES")
+    s,/@role-,/,g"
+}
+
+check_names() { # a step may get a real name from the cluster, which must not be taken for the scenario's name of another machine
+  local name
+  for name in $(hosts '' 1); do
+    if [ "$(hosts "$name" "\$2 == k" | wc -l)" != 1 ]; then
+      echo "$0: MACHINES has the real name $name twice; each machine of the scenario needs its own" >&2 && exit 2
+    fi
+    if [ "$(renamed <<<"$name")" != "$name" ]; then
+      echo "$0: in MACHINES, the real name $name would be taken for the scenario's name of $(renamed <<<"$name")." \
+        "Put it in the row that begins with $name, or rename that machine in the scenario." >&2 && exit 2
+    fi
+  done
 }
 
 remote() { # HOST COMMAND...
@@ -87,7 +105,15 @@ kubectl() {
   for word; do words+=("$(renamed <<<"$word")"); done
   command kubectl "${words[@]}"
 }
-sleep() { command sleep "$(seconds "$1")" &>/dev/null & wait $!; } # in the background, so that signals are handled
+sleep() {
+  local word words=()
+  for word; do
+    if [[ $word =~ ^([0-9.]+[a-z]+)+$ ]]; then word=$(seconds "$word"); fi
+    words+=("$word")
+  done
+  command sleep "${words[@]}" &>/dev/null & # in the background, so that signals are handled
+  wait $!
+}
 
 timeout() { # [OPTION]... DURATION COMMAND...
   local options=() pid status
@@ -377,6 +403,7 @@ step() { # N NAME EXPECTED-STATUS
 }
 
 run_steps() {
+  eval "$(step_functions | renamed)"
   steps
   rm "$STATE/unfinished"
 }
@@ -432,6 +459,7 @@ check_sudo() {
 
 main() { # it has no local variables, which would hide those that the steps declare
   if [ -z "${EPOCHREALTIME-}" ]; then echo "$0 needs bash 5" >&2 && exit 2; fi
+  check_names
   case ${1:-run} in
   setup) workloads | renamed | command kubectl apply -f - && exit || exit 1 ;;
   run | observe) if [ -e "$OUT" ]; then echo "$OUT exists; remove it, or set OUT" >&2 && exit 2; fi ;;

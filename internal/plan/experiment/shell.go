@@ -33,6 +33,7 @@ func RenderBashScript(runs []*RecordedRun, t *Timeline) (string, error) {
 	for _, r := range runs {
 		w.checkReproducible(r)
 		w.noteFaultsEndedByRestart(r)
+		w.checkDelayedProbes(r)
 	}
 	document := w.script()
 	if w.unsupportedErrors != nil {
@@ -105,6 +106,7 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 		if len(c.args) > 2 && c.args[0] == "ssh" && c.machine == spec.AdminMachineName {
 			w.checkSSHDestination(c.step, c.args[1])
 		}
+		w.checkDurations(c)
 		if c.faultID == "" {
 			continue
 		}
@@ -119,6 +121,9 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 			w.reportUnsupported(c.step, "a fault can only be typed on admin, not on %s", c.machine)
 		case f.DestroysData:
 			w.reportUnsupported(c.step, "fault %s destroys data, and no cleanup could undo that", f.Verb)
+		case unusualFaultWord(c.args) != "":
+			w.reportUnsupported(c.step, "the script cannot read %s in %s; write values as in 1m30s, 500us, -30s or 20%%, "+
+				"and options as in ksim help faults", unusualFaultWord(c.args), c.text)
 		case !strings.Contains(scriptTemplate, "\n  "+f.Verb+")"): // the script template has a bash case branch for each supported fault subcommand
 			w.reportUnsupported(c.step, "fault %s is not supported on real clusters", f.Verb)
 		case f.Verb == "pause" && !every("@"):
@@ -136,6 +141,25 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 		case f.Verb == "reboot":
 			appendUnique(&w.caveats, "fault reboot takes as long as the machine needs; the timeline assumes --for %s.",
 				scenario.FormatDuration(f.Duration))
+		}
+	}
+}
+
+// checkDelayedProbes adds a caveat for each probe with "begins", which the script ignores. It rejects one that gets no response before
+// the first step, because the script would stop at that point.
+func (w *scriptWriter) checkDelayedProbes(r *RecordedRun) {
+	for _, i := range r.delayedProbes {
+		p := &r.result.Traffic[i]
+		if !worksOnRealCluster(p) {
+			continue
+		}
+		appendUnique(&w.caveats, "the probe %s does not wait for its begins:. In the script and in the timeline, it begins before the "+
+			"first step, and needs a response then.", oneLine(p.Name))
+		firstStep := r.stepRecords[stepID(0)]
+		baseline := slices.DeleteFunc(slices.Clone(r.samplesByProbe[p.Name]), func(s probeSample) bool { return !s.sent.Before(firstStep.at) })
+		if len(baseline) > 0 && !slices.ContainsFunc(baseline, func(s probeSample) bool { return s.ok }) {
+			appendUnique(&w.unsupportedErrors, "traffic: %s: the script needs a response before the first step, whatever begins: says; "+
+				"create what the probe needs in manifests:", oneLine(p.Name))
 		}
 	}
 }
@@ -265,6 +289,7 @@ func (w *scriptWriter) renderSteps() string {
 			strings.ReplaceAll(strings.TrimSpace(body), "\n", "\n        "))
 		if s.Machine != "" && s.Machine != spec.AdminMachineName {
 			w.checkSSHDestination(i, s.Machine)
+			w.checkStateFromEarlierSteps(i)
 			body = fmt.Sprintf("ssh %s \"$(cat %s)\"\n", s.Machine, hereDocument(body))
 		} else {
 			body = w.adaptToScript(i, body)
@@ -280,7 +305,8 @@ func (w *scriptWriter) renderSteps() string {
 		fmt.Fprintf(&calls, "  %sstep %d %s %s\n", prefix, i+1,
 			shellQuote(oneLine(s.Name)), wanted)
 	}
-	return fmt.Sprintf("%ssteps() {\n%s  at %s\n}\n\nplan() {\n  cat %s}\n\n", &functions, &calls,
+	return fmt.Sprintf("step_functions() { # as text, so that the names of machines can be replaced\n  cat %s}\n\n"+
+		"steps() {\n%s  at %s\n}\n\nplan() {\n  cat %s}\n\n", hereDocument(functions.String()), &calls,
 		formatSeconds(time.Duration(w.result.Duration)), hereDocument(plan.String()))
 }
 

@@ -20,7 +20,7 @@ func isScriptFunction(name string) bool {
 	return strings.Contains(scriptTemplate+hostHelperScript, "\n"+name+"() {") || generatedFunctionPattern.MatchString(name)
 }
 
-var generatedFunctionPattern = regexp.MustCompile(`^(step_\d+|steps|plan|probes|workloads)$`)
+var generatedFunctionPattern = regexp.MustCompile(`^(step_\d+|step_functions|steps|plan|probes|workloads)$`)
 
 // isScriptLocal reports whether a function of the script may have a local variable with the given name.
 func isScriptLocal(name string) bool {

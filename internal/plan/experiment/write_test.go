@@ -197,6 +197,14 @@ func TestUntranslatableStepsAreRejected(t *testing.T) {
 		{`{run: fault crash worker-1; readonly status=ok}`, "the variable status, too"},
 		{`{run: fault crash worker-1; readonly options=x}`, "the variable options, too"},
 		{`{run: fault crash worker-1; trap true EXIT}`, "trap could keep the script"},
+		{`{run: fault slow-disk cp-1 500µs}`, "cannot read 500µs"},
+		{`{run: fault skew-clock cp-1 +30s}`, "cannot read +30s"},
+		{`{run: fault reboot cp-1 --for=+1s}`, "cannot read +1s"},
+		{`{run: fault drop-link cp-1 worker-1 200m}`, "cannot read 200m"},
+		{`{run: fault partition cp-1 worker-1 --reject=false}`, "cannot read --reject=false"},
+		{`{run: fault crash worker-1; ssh cp-1 sleep 500ms}`, "the real sleep does not accept 500ms; write 0.5"},
+		{`{run: fault crash worker-1; timeout -k 1 1m10s true}`, "the real timeout does not accept 1m10s; write 70"},
+		{`{run: fault crash worker-1}, {on: cp-1, run: dir=/tmp/x}, {on: cp-1, run: rm -rf $dir/y}`, "it needs $dir of step 2"},
 	} {
 		_, err := writeScript(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
 		assert.ErrorContains(t, err, c.said)
@@ -209,6 +217,58 @@ func TestProbesOfVariedScenarioBeginAtOnce(t *testing.T) {
 	run := recordRuns(t, mustParse(t, `{ksim: 1, name: x, duration: 10s, vary: {word: [a, b]}, title: "${word}",
   traffic: [{name: reads, api: read, begins: 8s}], steps: [{at: 5s, run: fault crash worker-1}]}`), 1, 1)[0]
 	assert.Greater(t, len(run.samplesByProbe["reads"]), 5)
+}
+
+func TestAProbeThatBeginsLateIsNotedOrRejected(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 10s, traffic: [{name: reads, api: read, begins: 8s}],
+  steps: [{at: 5s, run: fault crash worker-1}]}`)
+	require.NoError(t, err)
+	assert.Contains(t, script, "the probe reads does not wait for its begins:")
+	_, err = writeScript(t, `{ksim: 1, name: x, duration: 40s, traffic: [{name: users, service: web, begins: 30s}],
+  manifests: ["{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {run: web}, ports: [{port: 80}]}}"],
+  steps: [{at: 5s, run: kubectl run web --image nginx}, {at: 35s, run: fault crash worker-1}]}`)
+	assert.ErrorContains(t, err, "traffic: users: the script needs a response before the first step")
+}
+
+func TestEveryNameOfAMachineIsReplacedOnce(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `ksim: 1
+name: x
+duration: 1s
+cluster: {workers: 2}
+steps:
+  - {at: 0s, run: "fault isolate role/worker; ssh cp-1 echo worker-1 worker-1 worker-1 etcd-worker-2 my-worker-2"}
+  - {on: cp-1, run: cd /tmp}
+  - {on: cp-1, run: pwd}
+  - run: |
+      kubectl apply -f - <<END
+      {apiVersion: v1, kind: ConfigMap, metadata: {name: x}, data: {node: worker-2}}
+      END
+`)
+	require.NoError(t, err)
+	assert.Contains(t, script, "the cd, export or source of step 2 ends with that step")
+	calls, _, err := runScript(t, script, "run", "lab\n")
+	require.NoError(t, err)
+	assert.Contains(t, calls, `node-a\ node-a\ node-a\ etcd-node-b\ my-worker-2`)
+	assert.Contains(t, calls, "{node: node-b}")
+
+	for _, row := range []string{"cp-1 worker-1", "cp-1 node-a"} {
+		calls, _, err = runScript(t, strings.Replace(script, "cp-1             cp-1", row, 1), "run", "lab\n")
+		assert.ErrorContains(t, err, "exit status 2", row)
+		assert.Empty(t, calls, row)
+	}
+}
+
+func TestSleepAddsUpItsArguments(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
+  {at: 0s, run: "timeout 0.1 sleep 1ms 1h || fault isolate worker-1; timeout 0.1 sleep infinity || fault isolate worker-2"}]}`)
+	require.NoError(t, err)
+	calls, _, err := runScript(t, script, "run", "lab\n")
+	require.NoError(t, err)
+	assert.Contains(t, calls, "node-a fault; isolate_host")
+	assert.Contains(t, calls, "node-b fault; isolate_host")
 }
 
 func TestStepsCannotDisableTheCleanup(t *testing.T) {
