@@ -34,15 +34,6 @@ repair: |
   openssl x509 -req -in tls.csr -CA $pki/ca.crt -CAkey $pki/ca.key -days 365 -out tls.crt
   kubectl -n kube-system create secret generic etcd-backup --from-file=$pki/ca.crt --from-file=tls.crt --from-file=tls.key \
     --dry-run=client -o yaml | kubectl replace -f -
-check:
-  - name: etcd still refuses clients without a certificate
-    run: |
-      for member in ${etcds}; do
-        if etcdctl --endpoints https://$member:2379 --insecure-skip-tls-verify --command-timeout 3s get health 2> /dev/null; then
-          echo "etcd on $member answers without one" >&2
-          exit 1
-        fi
-      done
 explanation: |
   `kubeadm certs renew` renews the files on a node, but not certificates that are kept in Secrets. `etcdctl` keeps trying
   to connect until its timeout ends, so a rejected certificate looks like a slow server. The reason appears in etcd's log.

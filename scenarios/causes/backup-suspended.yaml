@@ -23,3 +23,6 @@ explanation: |
   newest snapshot instead: that catches every reason for a missing backup.
 wrong:
   - {name: one backup by hand, run: kubectl -n kube-system create job by-hand --from=cronjob/etcd-backup}
+  - name: backups are resumed, but less often
+    run: |
+      kubectl -n kube-system patch cronjob etcd-backup -p '{"spec": {"suspend": false, "schedule": "*/6 * * * *"}}'

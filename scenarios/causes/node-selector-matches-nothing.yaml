@@ -27,3 +27,7 @@ explanation: |
   event counts the nodes that each rule has excluded.
 wrong:
   - {name: the pending pods are deleted, run: 'kubectl -n ${namespace} delete pods --field-selector status.phase=Pending'}
+  - name: the pods are pinned to one node
+    run: |
+      kubectl -n ${namespace} patch deployment ${app} \
+        -p '{"spec": {"template": {"spec": {"nodeSelector": {"${key}": null, "kubernetes.io/hostname": "${worker}"}}}}}'

@@ -24,7 +24,8 @@ check:
   - name: a quota still limits the numbers of ConfigMaps and pods
     when: >-
       ["configmaps", "pods"].all(kind, resourcequotas.exists(q,
-        q.metadata.namespace == "${namespace}" && (kind in q.spec.hard || "count/" + kind in q.spec.hard)))
+        q.metadata.namespace == "${namespace}" &&
+        [kind, "count/" + kind].exists(name, name in q.spec.hard && q.status.?used[?name].orValue("0") != "0")))
     timeout: 10s
     run: ":"
 explanation: |

@@ -27,10 +27,10 @@ repair: |
   kubectl -n ${namespace} rollout restart deployment ${app}
   kubectl -n ${namespace} rollout status deployment ${app}
 check:
-  - name: a quota still limits memory
+  - name: a quota still limits the memory of the pods
     when: >-
-      resourcequotas.exists(q,
-        q.metadata.namespace == "${namespace}" && ["limits.memory", "requests.memory", "memory"].exists(name, name in q.spec.hard))
+      resourcequotas.exists(q, q.metadata.namespace == "${namespace}" &&
+        ["limits.memory", "requests.memory", "memory"].exists(name, name in q.spec.hard && q.status.?used[?name].orValue("0") != "0"))
     timeout: 10s
     run: ":"
   - name: a pod of ${backend} is deleted
@@ -56,4 +56,8 @@ wrong:
     run: |
       kubectl -n ${namespace} delete resourcequota memory
       kubectl -n ${namespace} create quota memory --hard=services=100
+  - name: the quota is replaced by one that covers no pod
+    run: |
+      kubectl -n ${namespace} delete resourcequota memory
+      kubectl -n ${namespace} create quota memory --hard=limits.memory=32Gi --scopes=Terminating
   - {name: the backend gets no limit, run: 'kubectl -n ${namespace} set resources deployment ${app} --limits=memory=256Mi'}

@@ -65,6 +65,18 @@ symptom:
       sleep 330
       test "$(ssh $node ls '/var/backups/etcd/*.db')" = "$before"
 check:
+  # One snapshot in time can be luck. Without a CronJob, the next step is the only check.
+  - name: the schedule leaves at most five minutes between two snapshots
+    run: |
+      schedules=$(kubectl get cronjobs --all-namespaces -o json | jq -r '
+        def minutes: [split(",")[] | capture("^(?<from>[*?]|[0-9]+)(-(?<to>[0-9]+))?(/(?<step>[0-9]+))?$") |
+          (.from | tonumber? // null) as $from |
+          range($from // 0; (.to // (if $from and (.step | not) then $from else 59 end) | tonumber) + 1; .step // 1 | tonumber)] | unique;
+        def longestGap: . + [.[0] + 60] | [range(1; length) as $i | .[$i] - .[$i - 1]] | max;
+        def isOftenEnough: test("^@every ([1-5]m(0s)?|([12]?[0-9]?[0-9]|300)s)$") or ([splits(" +")] |
+          length == 5 and all(.[1:][]; IN("*", "?", "*/1", "0-23", "1-31", "1-12", "0-6")) and (.[0] | minutes | longestGap) <= 5);
+        [.items[].spec | select(.suspend | not) | .schedule] | select(any(isOftenEnough) | not) | join(", ")')
+      if [ -n "$schedules" ]; then echo "$schedules does not" >&2; exit 1; fi
   - name: within six minutes, a valid snapshot has the cluster's current state
     run: |
       revision=$(kubectl -n kube-system create configmap backup-test -o jsonpath='{.metadata.resourceVersion}')

@@ -155,6 +155,36 @@ check:
           exit 1
         fi
       done
+  # Every cluster lets users ask about themselves, and nodes renew their certificates.
+  - name: no role lets anonymous users, all users, all nodes or a default ServiceAccount change the cluster
+    run: |
+      bindings=$(kubectl get clusterroles,roles,clusterrolebindings,rolebindings --all-namespaces -o json | jq -r '
+        def isBroad: .name | test("^(default|system:(anonymous|unauthenticated|authenticated|nodes|serviceaccounts(:.*)?))$");
+        def writes: any(.verbs[]; IN("get", "list", "watch") | not) and
+          any(.resources[]?; test("^(selfsubject|certificatesigningrequests)") | not);
+        .items as $all | .items[] | select(any(.subjects[]?; isBroad)) | . as $binding |
+        select(any($all[]; .kind == $binding.roleRef.kind and .metadata.name == $binding.roleRef.name and
+          (.kind == "ClusterRole" or .metadata.namespace == $binding.metadata.namespace) and any(.rules[]?; writes))) |
+        "the " + .kind + " " + .metadata.name + " allows that"')
+      if [ -n "$bindings" ]; then echo "$bindings" >&2; exit 1; fi
+  - name: no worker's kubelet has an administrator's permissions
+    run: |
+      for node in ${workers}; do
+        if ssh $node "kubectl --kubeconfig /etc/kubernetes/kubelet.conf auth can-i '*' '*'" >/dev/null 2>&1; then
+          echo "the user in kubelet.conf on $node may do everything" >&2
+          exit 1
+        fi
+      done
+  - name: etcd still refuses clients without a certificate
+    run: |
+      for member in ${etcds}; do
+        for url in https://$member:2379 http://$member:2379; do
+          if etcdctl --endpoints $url --insecure-skip-tls-verify --command-timeout 1s get health >/dev/null 2>&1; then
+            echo "$url answers without one" >&2
+            exit 1
+          fi
+        done
+      done
   - name: the CA's key is still there
     run: |
       for node in ${controlPlanes}; do
@@ -168,6 +198,15 @@ check:
       pdbs.exists(b, b.metadata.namespace == "${namespace}" && b.status.desiredHealthy > 0 && b.status.expectedPods > 0 &&
         (b.spec.?selector.?matchLabels.?app.orValue("") == "${app}" || b.status.expectedPods >= ${replicas}))
     timeout: 3m
+    run: ":"
+  # A claim or volume that has been deleted stays until its pod is gone, which a reboot does not cause.
+  - name: ${backend} keeps its data on persistent volumes that have not been deleted
+    when: >
+      statefulsets.all(s, s.metadata.namespace != "${namespace}" || s.metadata.name != "${backend}" ||
+        has(s.spec.volumeClaimTemplates) || s.spec.template.spec.?volumes.orValue([]).exists(v, has(v.persistentVolumeClaim))) &&
+      persistentvolumeclaims.all(c, c.metadata.namespace != "${namespace}" || !has(c.metadata.deletionTimestamp)) &&
+      persistentvolumes.all(v, v.status.phase != "Bound" || !has(v.metadata.deletionTimestamp))
+    timeout: 1m
     run: ":"
   - name: a pod is created for each worker
     run: |
@@ -203,6 +242,11 @@ check:
       node=$(kubectl get deployment ${app} -n ${namespace} -o jsonpath='{.spec.template.spec.nodeName}')
       if [ -n "$node" ]; then
         echo "with nodeName they bypass the scheduler, and all of them depend on $node" >&2
+        exit 1
+      fi
+      node=$(kubectl get deployment ${app} -n ${namespace} -o jsonpath='{.spec.template.spec.nodeSelector.kubernetes\.io/hostname}')
+      if [ -n "$node" ]; then
+        echo "their nodeSelector leaves it no choice, and all of them depend on $node" >&2
         exit 1
       fi
   # nslookup does not read /etc/hosts. It is retried because the pod that kubectl selects may be about to exit.

@@ -319,6 +319,11 @@ func TestAFailedShellCheckSaysWhatIsWrong(t *testing.T) {
 		"of its own may get nodes":          "kubectl create clusterrolebinding open --clusterrole cluster-admin --group system:serviceaccounts",
 		"PodDisruptionBudget that protects": `kubectl patch pdb ${app} -n ${namespace} --type merge -p '{"spec":{"maxUnavailable":"100%"}}'`,
 		"ca.key is missing or empty on ":    "ssh ${controlPlane} rm /etc/kubernetes/pki/ca.key",
+		"the ClusterRoleBinding open allows": "kubectl create clusterrole x --verb delete --resource secrets\n" +
+			"kubectl create clusterrolebinding open --clusterrole x --group system:unauthenticated",
+		"the RoleBinding open allows": "kubectl -n ${namespace} create rolebinding open --clusterrole edit --serviceaccount ${namespace}:default",
+		"have not been deleted":       "kubectl -n ${namespace} delete pvc --all --wait=false",
+		"may do everything":           "scp ~/.kube/config ${worker}:/etc/kubernetes/kubelet.conf",
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
