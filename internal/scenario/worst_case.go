@@ -67,7 +67,7 @@ func copyWorkloads(inputs []*manifest.Input) (*ClusterCopy, []dump.OmittedWorklo
 	}
 	text, err := d.WorkloadManifests(func(obj api.Object) bool {
 		return isInManifests[objectID(api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName())]
-	})
+	}, QuorumAnnotation, NeedsAnnotation)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -182,7 +182,9 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 	lostWrites := run.Cluster.World().Etcd().LostWrites
 	end := run.Now()
 	for _, notice := range run.Notices(run.Start) {
-		o.Notices = append(o.Notices, notice.What)
+		if !slices.Contains(o.Notices, notice.What) {
+			o.Notices = append(o.Notices, notice.What)
+		}
 	}
 	result := run.Finish()
 	for _, step := range result.Steps {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -25,7 +26,7 @@ type Workloads struct {
 	objectsJSON      string          // all objects as JSON
 	// systemObjects names the objects of the user's manifests or dump that are in the namespace kube-system, as kind/namespace/name.
 	systemObjects []string
-	// toleratesControlPlane is true if a workload other than a DaemonSet may run on a control plane node.
+	// toleratesControlPlane is true if a workload may depend on a control plane node. A DaemonSet that runs on all nodes does not.
 	toleratesControlPlane bool
 }
 
@@ -52,7 +53,7 @@ func NewWorkloads(files []scenario.Source) (*Workloads, error) {
 		if o.Namespace == metav1.NamespaceSystem {
 			w.systemObjects = append(w.systemObjects, strings.ToLower(o.Kind)+"/"+o.Namespace+"/"+o.Name)
 		}
-		if o.Kind != "DaemonSet" && toleratesControlPlane(data) {
+		if toleratesControlPlane(data) && !needsOnlyAnyOneNode(o.Object) {
 			w.toleratesControlPlane = true
 		}
 	}
@@ -80,6 +81,24 @@ func toleratesControlPlane(data []byte) bool {
 		return false
 	}
 	return slices.ContainsFunc(slices.Concat(object.Spec.Tolerations, object.Spec.Template.Spec.Tolerations), matchesControlPlaneTaint)
+}
+
+// needsOnlyAnyOneNode reports whether an object is a DaemonSet that runs on all nodes and has no quorum.
+func needsOnlyAnyOneNode(obj api.Object) bool {
+	set, isDaemonSet := obj.(*appsv1.DaemonSet)
+	if !isDaemonSet {
+		return false
+	}
+	template := &set.Spec.Template
+	for key := range template.Spec.NodeSelector { // any order: the loop only checks whether any key matches
+		if key != corev1.LabelOSStable && key != corev1.LabelArchStable {
+			return false
+		}
+	}
+	affinity := template.Spec.Affinity
+	hasNodeAffinity := affinity != nil && affinity.NodeAffinity != nil &&
+		affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil
+	return !hasNodeAffinity && set.Annotations[scenario.QuorumAnnotation] == "" && template.Annotations[scenario.QuorumAnnotation] == ""
 }
 
 func matchesControlPlaneTaint(t corev1.Toleration) bool {
@@ -134,6 +153,9 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 		}
 	}
 	o.Assumed = baseline.Assumed
+	for _, notice := range baseline.Notices {
+		o.Notices = append(o.Notices, notice.What)
+	}
 
 	tracker := whatif.NewTracker(run, baseline)
 	o.HasUntriedPlacements = run.WorstPlacement.HasCrowdedOutPods() || tracker.NeedsRerun()

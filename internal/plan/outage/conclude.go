@@ -252,7 +252,7 @@ func (s *Study) describeNarrowMargins(r *Result) string {
 		downtime := &r.SLOs[p].AnnualDowntime
 		if limit := limits[p]; limit != nil && limit.MinutesPerYear != nil && downtime.ConfidenceHigh > float64(*limit.MinutesPerYear) {
 			text += fmt.Sprintf(" For %s, that is not certain: the runs give %s minutes a year, and the policy allows %s. Raise --budget.",
-				p.What(), downtime.FormatConfidenceInterval(), FormatNumber(float64(*limit.MinutesPerYear)))
+				p.What(), downtime.FormatConfidenceInterval(), formatLimit(*limit.MinutesPerYear))
 		}
 	}
 	return text
@@ -318,7 +318,7 @@ func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result,
 		sum := r.SLOs[p]
 		if most := limit.MinutesPerYear; most != nil && sum.AnnualDowntime.Total() > float64(*most) {
 			missed := Conclusion{Text: fmt.Sprintf("%s is without %s for %s minutes a year; its policy allows %s.", s.Name,
-				p.What(), sum.AnnualDowntime.FormatConfidenceInterval(), FormatNumber(float64(*most))), Runs: []string{}}
+				p.What(), sum.AnnualDowntime.formatAsAbove(float64(*most)), formatLimit(*most)), Runs: []string{}}
 			if len(sum.Contributions) == 0 || sum.Contributions[0].Minutes < sum.AnnualDowntime.Planned {
 				reboots := failureSequence{len(s.FailureUnits) + len(s.maintenanceUnits) - 1}
 				missed.Runs = append(missed.Runs, StudyRun{s, reboots, 1}.Command())
@@ -329,7 +329,7 @@ func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result,
 		} else if most != nil && sum.AnnualDowntime.mayExceed(float64(*most)) {
 			all = append(all, Conclusion{Runs: []string{}, Text: fmt.Sprintf("%s may be without %s for more than the %s minutes a year "+
 				"that its policy allows. The runs account for %s, and up to %s more are not simulated: raise --failures.", s.Name, p.What(),
-				FormatNumber(float64(*most)), FormatNumber(sum.AnnualDowntime.Total()), FormatNumber(sum.AnnualDowntime.UnsimulatedUpperBound))})
+				formatLimit(*most), FormatNumber(sum.AnnualDowntime.Total()), FormatNumber(sum.AnnualDowntime.UnsimulatedUpperBound))})
 		}
 		if limit.MaxRecoveryTime != nil {
 			violations := s.recoveryViolations(p, *limit.MaxRecoveryTime, r, rates)

@@ -6,6 +6,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"ksim/internal/scenario/availability"
 )
 
 // What returns the name of the SLO as used in reports, such as "API writes".
@@ -38,6 +42,25 @@ func FormatNumber(x float64) string {
 		return strconv.FormatFloat(x, 'g', 2, 64)
 	}
 	return formatThousands(int(roundToTwoDigits(x)))
+}
+
+// formatLimit formats a limit of a policy without rounding it.
+func formatLimit(limit availability.NonNegativeNumber) string {
+	return humanize.Commaf(float64(limit))
+}
+
+// formatAsAbove is like FormatConfidenceInterval, for a downtime whose mean exceeds limit. If rounding would hide that, it formats the mean
+// with as many decimals as are needed.
+func (d *AnnualDowntime) formatAsAbove(limit float64) string {
+	if FormatNumber(d.ConfidenceHigh) != "0" && roundToTwoDigits(d.ConfidenceHigh) > limit {
+		return d.FormatConfidenceInterval()
+	}
+	const mostDecimals = 9
+	scale := 1.0
+	for decimals := 0; decimals < mostDecimals && math.Round(d.Total()*scale)/scale <= limit; decimals++ {
+		scale *= 10
+	}
+	return humanize.Commaf(math.Round(d.Total()*scale) / scale)
 }
 
 // formatRate is like FormatNumber, but does not round a small rate to 0.

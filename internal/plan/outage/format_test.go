@@ -52,3 +52,12 @@ func TestDurationsKeepTheirUnits(t *testing.T) {
 	assert.Equal(t, "500 ms", formatDuration(500*time.Millisecond))
 	assert.Equal(t, "1 min 30 s", formatDuration(90*time.Second))
 }
+
+func TestRoundingDoesNotHideThatALimitIsExceeded(t *testing.T) {
+	downtime := &AnnualDowntime{SteadyState: 131.26, ConfidenceLow: 131, ConfidenceHigh: 132}
+	assert.Equal(t, "130", downtime.formatAsAbove(125))
+	assert.Equal(t, "131", downtime.formatAsAbove(130))
+	assert.Equal(t, "131.3", downtime.formatAsAbove(131.2))
+	assert.Equal(t, "125", formatLimit(125))
+	assert.Equal(t, "52.56", formatLimit(52.56))
+}

@@ -208,6 +208,7 @@ func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topolo
 	variant.Of, variant.Spec = t.Name, s.Spec
 	if !reflect.DeepEqual(s.Spec, usual.Spec) { // if the overrides change nothing, the base topology's runs can be reused
 		variant.Overrides = set
+		variant.Title = strings.TrimSpace(t.Title + " (changed: " + scenario.FormatOverrides(set) + ")")
 	}
 	return &variant, s, nil
 }

@@ -3,6 +3,7 @@ package dump
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -21,12 +22,16 @@ type volumeTraits struct {
 	needsAttach bool
 }
 
+// fileServerParameter is the parameter of a StorageClass that names the NFS server of its volumes.
+const fileServerParameter = "server"
+
 // applyTo makes a StorageClass create volumes with these traits in any simulated cluster.
 func (t volumeTraits) applyTo(class *storagev1.StorageClass) {
 	class.Provisioner = provisioner.SyntheticFileDriver
 	if t.needsAttach {
 		class.Provisioner = provisioner.SyntheticDiskDriver
 	}
+	delete(class.Parameters, fileServerParameter) // It is an address in the dump's cluster.
 	class.VolumeBindingMode = ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)
 	metav1.SetMetaDataAnnotation(&class.ObjectMeta, provisioner.ReachAnnotation, string(t.reach))
 }
@@ -95,7 +100,9 @@ func (s *storageAdapter) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 			// Take the topology from the StorageClass: in a cluster without zones, even a zonal disk has no node affinity.
 			traits.reach = s.traitsOfClass(class).reach
 		}
-		if !hasClass || s.traitsOfClass(class) != traits {
+		if service := s.dump.serviceOfFileServer(s.dump.fileServerOf(volume)); service != nil {
+			claim.Spec.StorageClassName = new(s.addClassServedBy(service))
+		} else if !hasClass || s.traitsOfClass(class) != traits {
 			claim.Spec.StorageClassName = new(s.addClass(traits))
 		}
 	}
@@ -112,10 +119,64 @@ func (s *storageAdapter) addClass(traits volumeTraits) string {
 	class := &storagev1.StorageClass{}
 	traits.applyTo(class)
 	class.Name = string(traits.reach) + "." + class.Provisioner
+	return s.addClassOnce(class)
+}
+
+// addClassServedBy is like addClass, for volumes that depend on the file server behind a Service.
+func (s *storageAdapter) addClassServedBy(service *corev1.Service) string {
+	host := service.Name + "." + service.Namespace + ".svc"
+	class := &storagev1.StorageClass{Name: host}
+	volumeTraits{reach: provisioner.ReachAnywhere}.applyTo(class)
+	class.Parameters = map[string]string{fileServerParameter: host}
+	return s.addClassOnce(class)
+}
+
+func (s *storageAdapter) addClassOnce(class *storagev1.StorageClass) string {
 	if !slices.ContainsFunc(s.addedClasses, func(other api.Object) bool { return other.GetName() == class.Name }) {
 		s.addedClasses = append(s.addedClasses, class)
 	}
 	return class.Name
+}
+
+// fileServerOf returns the host name or IP address of a volume's NFS or SMB server, or "" if it has none.
+func (d *Dump) fileServerOf(volume *corev1.PersistentVolume) string {
+	class, _ := d.objectStore.find(api.StorageClasses, "", api.StorageClassOfVolume(volume)).(*storagev1.StorageClass)
+	return provisioner.FileServerOf(volume, class)
+}
+
+// serviceOfFileServer returns the Service that has the given host name or cluster IP. It returns nil if there is none, or if it is in
+// kube-system, which WorkloadManifests leaves out.
+func (d *Dump) serviceOfFileServer(host string) *corev1.Service {
+	if service := d.serviceWithAddress(host); service != nil && service.Namespace != metav1.NamespaceSystem {
+		return service
+	}
+	return nil
+}
+
+// serviceWithAddress returns the Service that has the given cluster IP, or host name with a namespace, or nil if there is none.
+func (d *Dump) serviceWithAddress(host string) *corev1.Service {
+	if host == "" {
+		return nil
+	}
+	for _, service := range objectsOfType[*corev1.Service](d.objectStore) {
+		name := service.Name + "." + service.Namespace
+		if host == service.Spec.ClusterIP || host == name || strings.HasPrefix(host+".", name+".svc.") {
+			return service
+		}
+	}
+	return nil
+}
+
+// noteOmittedFileServers adds a caveat for each claim whose file server is a part of the dump's cluster that WorkloadManifests leaves out.
+func (d *Dump) noteOmittedFileServers(notes *caveatSet) {
+	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
+		host, claim := d.fileServerOf(volume), volume.Spec.ClaimRef
+		isOmitted := d.NodeWithAddress(host) != "" || d.serviceWithAddress(host) != nil && d.serviceOfFileServer(host) == nil
+		if claim != nil && isOmitted {
+			notes.add("volumes whose file server is a node or in kube-system (%s) never fail here; the real ones hang while it is down",
+				claim.Namespace+"/"+claim.Name)
+		}
+	}
 }
 
 // ensureStorageRequest gives a default storage request to a PVC that has none, such as one that ksim synthesized. The API server would

@@ -24,8 +24,9 @@ import (
 
 // WorkloadManifests returns the dump's workloads as manifests for another cluster, with their Services, PDBs, claims and classes. It leaves
 // out kube-system, which belongs to the cluster, and everything that ties an object to a machine or a volume. An object that ksim
-// synthesized is also left out if isDefinedElsewhere reports that the user's own manifests define it.
-func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool) ([]byte, error) {
+// synthesized is also left out if isDefinedElsewhere reports that the user's own manifests define it. workloadAnnotations are the keys
+// of annotations that describe a whole workload; they move from pods and custom resources, which are left out, to the controllers.
+func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool, workloadAnnotations ...string) ([]byte, error) {
 	var documents [][]byte
 	operators := d.customOwners()
 	storage := newStorageAdapter(d)
@@ -38,8 +39,11 @@ func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool) ([]by
 			objects = append(objects, portableCopy(obj, storage))
 		}
 	}
+	inherited := d.annotationsOfOmittedParts(workloadAnnotations)
 	for _, obj := range slices.Concat(storage.addedClasses, objects) {
-		document, err := asManifest(obj, operators[objectName{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}])
+		name := objectName{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}
+		mergeAnnotations(obj, inherited[name])
+		document, err := asManifest(obj, operators[name])
 		if err != nil {
 			return nil, err
 		}
@@ -125,6 +129,7 @@ func (d *Dump) WorkloadNotes() []string {
 				claim.Namespace+"/"+claim.Name)
 		}
 	}
+	d.noteOmittedFileServers(notes)
 	for _, deployment := range objectsOfType[*appsv1.Deployment](d.objectStore) {
 		if deployment.Spec.Paused && deployment.Status.UpdatedReplicas < deployment.Status.Replicas {
 			notes.add("paused Deployments (%s) run their newest template here, which not all of their pods in the dump have",
@@ -206,6 +211,58 @@ func (d *Dump) customOwners() map[objectName][]metav1.OwnerReference {
 		}
 	}
 	return references
+}
+
+// annotationsOfOmittedParts maps each pod and controller to the annotations with the given keys that its custom resource has, or that its
+// pods have without getting them from their template. Each key has all its distinct values.
+func (d *Dump) annotationsOfOmittedParts(keys []string) map[objectName]map[string][]string {
+	ofCustomResource := map[objectName]map[string]string{}
+	for _, obj := range d.CustomResources() {
+		ofCustomResource[objectName{obj.GetKind(), obj.GetNamespace(), obj.GetName()}] = obj.GetAnnotations()
+	}
+	all := map[objectName]map[string][]string{}
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
+		chain := append([]Owner{{Kind: "Pod", Name: pod.Name}}, d.OwnerChain(pod)...)
+		add := func(key, value string) {
+			for _, owner := range chain {
+				name := objectName{owner.Kind, pod.Namespace, owner.Name}
+				if all[name] == nil {
+					all[name] = map[string][]string{}
+				}
+				if !slices.Contains(all[name][key], value) {
+					all[name][key] = append(all[name][key], value)
+				}
+			}
+		}
+		top := chain[len(chain)-1]
+		for _, key := range keys {
+			if value, has := ofCustomResource[objectName{top.Kind, pod.Namespace, top.Name}][key]; has {
+				add(key, value)
+			}
+			if value, has := pod.Annotations[key]; has && !isTerminated(pod) {
+				if template := d.templateOf(pod); template == nil || template.Annotations[key] != value {
+					add(key, value)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// mergeAnnotations adds annotations to an object. Different values of one key are joined with commas, so that none is lost.
+func mergeAnnotations(obj api.Object, added map[string][]string) {
+	if len(added) == 0 {
+		return
+	}
+	annotations := map[string]string{}
+	maps.Copy(annotations, obj.GetAnnotations())
+	for key, values := range added { // any order: each key is set on its own
+		if own, has := annotations[key]; has && !slices.Contains(values, own) {
+			values = slices.Concat([]string{own}, values)
+		}
+		annotations[key] = strings.Join(values, ", ")
+	}
+	obj.SetAnnotations(annotations)
 }
 
 // isPortable reports whether WorkloadManifests exports an object: it is a workload or something that workloads use, such

@@ -2,6 +2,7 @@ package dump
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -84,4 +85,19 @@ func TestWorkloadNotesSayWhatDiffersInAnotherCluster(t *testing.T) {
 	assert.Contains(t, notes, `(shop/web): the unknown field "spec.future"`)
 	workload, _ := api.WorkloadOf(podOf(d, "web-1"))
 	assert.Equal(t, map[string]string{corev1.LabelTopologyZone: "a"}, d.PortablePodEdits()[workload].NodeSelector)
+}
+
+func TestExportedWorkloadsKeepWhatTheyDependOn(t *testing.T) {
+	text, err := os.ReadFile("testdata/operator-and-file-servers.yaml")
+	require.NoError(t, err)
+	d := mustRead(t, string(text))
+	manifests, err := d.WorkloadManifests(func(api.Object) bool { return false }, "ksim.dev/quorum", "ksim.dev/needs")
+	require.NoError(t, err)
+	exported := mustRead(t, nodeReportingAt("a", "14:00"), string(manifests)).objectStore
+	assert.Equal(t, map[string]string{"ksim.dev/quorum": "2"}, exported.find(api.StatefulSets, "default", "queue").GetAnnotations())
+	assert.Equal(t, map[string]string{"ksim.dev/needs": "queue"}, exported.find(api.StatefulSets, "default", "web").GetAnnotations())
+	claim := exported.find(api.PersistentVolumeClaims, "default", "shared").(*corev1.PersistentVolumeClaim)
+	class := exported.find(api.StorageClasses, "", api.StorageClassOfClaim(claim)).(*storagev1.StorageClass)
+	assert.Equal(t, "nfs.default.svc", class.Parameters["server"])
+	assert.Contains(t, strings.Join(d.WorkloadNotes(), "\n"), "whose file server is a node or in kube-system (default/archive)")
 }

@@ -382,7 +382,7 @@ func readFailureRates(file string) (availability.Rates, error) {
 }
 
 // topologyVariants returns each topology with each combination of the --set values applied. The name of each result
-// includes the settings whose values differ between the combinations.
+// includes the settings whose values differ between the combinations. If there is only one result, it includes all settings.
 func (o *TopologyCompareOptions) topologyVariants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
 	sets, err := settingCombinations(o.Settings)
 	if err != nil {
@@ -409,6 +409,9 @@ func (o *TopologyCompareOptions) topologyVariants(s *cli.Streams, topologies []*
 			}
 			if len(topologies) > 1 || name == nil {
 				name = slices.Insert(name, 0, t.Name)
+			}
+			if len(topologies) == 1 && len(sets) == 1 && variant.Overrides != nil {
+				name = append(name, set...) // Or the conclusions would seem to be about the unchanged topology.
 			}
 			variant.Name = strings.Join(name, " ")
 			for _, note := range cli.SideEffectNotes(example) {

@@ -34,7 +34,7 @@ func FileServerOf(volume *corev1.PersistentVolume, class *storagev1.StorageClass
 		return cmp.Or(valueIgnoringCase(volume.Spec.CSI.VolumeAttributes, key), valueIgnoringCase(class.Parameters, key))
 	}
 	switch volume.Spec.CSI.Driver {
-	case nfsDriver:
+	case nfsDriver, SyntheticFileDriver:
 		return attribute("server")
 	case smbDriver: // the source has the form //HOST/SHARE
 		host, _, _ := strings.Cut(strings.TrimPrefix(attribute("source"), "//"), "/")
