@@ -182,6 +182,8 @@ func TestCommandsThatDisplaceStepsGiveANoticeIfThatMatters(t *testing.T) {
 			"do not see $KUBECONFIG"},
 		{"directory left again", "{at: 10s, run: cd /tmp}, {at: 11s, run: cd}, {at: 20s, run: pwd, output: /root}",
 			[]string{"wait 15s", "ssh cp-1", "wait 20s"}, ""},
+		{"context set again", "{at: 10s, run: cd /tmp; export A=1; sleep 5}, {at: 20s, run: cd /tmp; export A=1}",
+			[]string{"wait 12s", "wait 20s"}, ""},
 		{"directory of a subshell", "{at: 10s, run: (cd /tmp; sleep 5)}, {at: 20s, run: ls}", []string{"wait 12s", "wait 20s"}, ""},
 		{"set again", "{at: 10s, run: i=1}, {at: 20s, run: 'seq 2 | while read i; do echo $i; done'}", []string{"ssh cp-1", "wait 30s"}, ""},
 		{"displaced step logs out", "{at: 10s, run: ssh worker-1}, {at: 20s, run: sleep 5; exit}, {at: 40s, run: hostname, output: admin}",

@@ -73,10 +73,12 @@ check:
           (.from | tonumber? // null) as $from |
           range($from // 0; (.to // (if $from and (.step | not) then $from else 59 end) | tonumber) + 1; .step // 1 | tonumber)] | unique;
         def longestGap: . + [.[0] + 60] | [range(1; length) as $i | .[$i] - .[$i - 1]] | max;
-        def isOftenEnough: test("^@every ([1-5]m(0s)?|([12]?[0-9]?[0-9]|300)s)$") or ([splits(" +")] |
+        def seconds: [scan("([0-9.]+)(ms|h|m|s)") | (.[0] | tonumber) * {h: 3600, m: 60, s: 1, ms: 0}[.[1]]] | add;
+        def isOftenEnough: (startswith("@every ") and seconds <= 300) or ([splits(" +")] |
           length == 5 and all(.[1:][]; IN("*", "?", "*/1", "0-23", "1-31", "1-12", "0-6")) and (.[0] | minutes | longestGap) <= 5);
-        [.items[].spec | select(.suspend | not) | .schedule] | select(any(isOftenEnough) | not) | join(", ")')
-      if [ -n "$schedules" ]; then echo "$schedules does not" >&2; exit 1; fi
+        [.items[].spec | select((.suspend | not) and (tostring | test("etcd"))) | .schedule] |
+        select(any(isOftenEnough) | not) | join(", ")')
+      if [ -n "$schedules" ]; then echo "the schedule $schedules leaves longer gaps" >&2; exit 1; fi
   - name: within six minutes, a valid snapshot has the cluster's current state
     run: |
       revision=$(kubectl -n kube-system create configmap backup-test -o jsonpath='{.metadata.resourceVersion}')

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"net/http"
 	"strings"
 	"time"
 
@@ -187,7 +186,7 @@ type Response struct {
 
 // HasWrittenObject reports whether the request has created, updated or patched Object, or would have but for a dry run.
 func (r *Response) HasWrittenObject() bool {
-	return r.Object != nil && (r.Status == http.StatusCreated || r.Previous != nil)
+	return r.Object != nil && (r.Status == 201 || r.Previous != nil)
 }
 
 // HTTPStatus implements hardware.HTTPResponse.

@@ -18,7 +18,7 @@ set -a # steps may start other scripts, which need the functions and variables
 # ---- Your cluster ----
 
 # The second column is the name of the Node. ssh and the other machines must know the machine by that name, too.
-# admin is the machine that this script runs on. A real name that is in the first column belongs in that very row.
+# admin is the machine that this script runs on. If one of your machines has a name from the first column, enter it in that row.
 MACHINES='
 {{machines}}
 '
@@ -59,10 +59,11 @@ seconds() { # of a duration as 1m30s
 hosts() { awk -v k="$1" "NF && !/^#/ && ($2) {print \$2}" <<<"$MACHINES"; } # KEY CONDITION
 host() { hosts "$1" "\$1 == k" | grep . || hosts "$1" "\$2 == k" | grep .; }
 
-renamed() { # replaces the scenario's names of machines by the real ones, also in the names of static pods, but not of roles
+# renamed replaces the scenario's names of machines by the real ones, also in the names of static pods, but not in those of roles.
+renamed() { # [PATTERN]; only the names that match it
   local before='(^|[^-.[:alnum:]]|(etcd|kube-apiserver|kube-controller-manager|kube-scheduler|kube-vip)-)' after='($|[^-.[:alnum:]])'
   sed -E "s,(role|node-role.kubernetes.io)/,&@role-,g
-    $(awk -v before="$before" -v after="$after" 'NF && !/^#/ && $1 != $2 && $1 != "admin" {
+    $(awk -v before="$before" -v after="$after" -v only="${1-.}" 'NF && !/^#/ && $1 != $2 && $1 != "admin" && $1 ~ only {
       rule = "s/" before $1 after "/\\1@" NR "@\\3/g"
       print rule; print rule # twice, because two names in a row share their separator
       later = later "s/@" NR "@/" $2 "/g\n"
@@ -403,7 +404,7 @@ step() { # N NAME EXPECTED-STATUS
 }
 
 run_steps() {
-  eval "$(step_functions | renamed)"
+  eval "$(step_functions | renamed -)" # a name without a hyphen may also be that of a variable or program
   steps
   rm "$STATE/unfinished"
 }

@@ -30,6 +30,7 @@ var (
 func RenderBashScript(runs []*RecordedRun, t *Timeline) (string, error) {
 	w := &scriptWriter{RecordedRun: runs[0], timeline: t, caveats: StepFailures(runs)}
 	w.noteAssumedFlags()
+	w.noteNamesThatAreNotReplaced()
 	for _, r := range runs {
 		w.checkReproducible(r)
 		w.noteFaultsEndedByRestart(r)
@@ -71,6 +72,16 @@ func (w *scriptWriter) noteAssumedFlags() {
 		}
 		appendUnique(&w.caveats, "the timeline assumes that %s runs with %s; the script does not set that.",
 			component, strings.Join(flags, " "))
+	}
+}
+
+// noteNamesThatAreNotReplaced adds a caveat for each machine without a hyphen in its name that a step mentions. See run_steps in script.sh.
+func (w *scriptWriter) noteNamesThatAreNotReplaced() {
+	for _, m := range w.scenario.Spec.Machines() {
+		isMentioned := slices.ContainsFunc(w.scenario.Steps, func(s scenario.Step) bool { return strings.Contains(s.Run, m.Name) })
+		if isMentioned && m.Name != spec.AdminMachineName && !strings.Contains(m.Name, "-") {
+			appendUnique(&w.caveats, "in the steps, the name %s is replaced by yours only in the arguments of fault, ssh and kubectl.", m.Name)
+		}
 	}
 }
 

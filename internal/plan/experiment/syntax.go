@@ -64,12 +64,13 @@ func unusualFaultWord(args []string) string {
 
 // checkDurations rejects a duration such as 1m30s for the real sleep or timeout. On the admin machine, the script has its own sleep.
 func (w *scriptWriter) checkDurations(c *executedCommand) {
-	if len(c.args) < 2 || c.args[0] != "timeout" && (c.args[0] != "sleep" || c.machine == spec.AdminMachineName) {
+	if len(c.args) < 2 || c.args[0] != "timeout" && c.args[0] != "sleep" {
 		return
 	}
+	isScriptSleep := c.args[0] == "sleep" && c.machine == spec.AdminMachineName
 	for i, word := range c.args[1:] {
 		duration, isDuration := shellutils.ParseSleep(word)
-		if isDuration && !gnuDurationPattern.MatchString(word) {
+		if isDuration && !gnuDurationPattern.MatchString(word) && (!isScriptSleep || !faultValuePattern.MatchString(word)) {
 			w.reportUnsupported(c.step, "the real %s does not accept %s; write %s", c.args[0], word, formatSeconds(duration))
 		}
 		if isOptionValue := slices.Contains([]string{"-k", "--kill-after", "-s", "--signal"}, c.args[i]); c.args[0] == "timeout" &&

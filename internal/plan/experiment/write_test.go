@@ -260,6 +260,19 @@ steps:
 	}
 }
 
+func TestAMachineMayHaveTheNameOfAVariable(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: [{name: worker}]}, steps: [
+  {at: 0s, run: "worker=worker; fault isolate $worker"},
+  {on: cp-1, run: "for i in 1 2; do PATH=$PATH:/x echo $i; done"},
+  {on: cp-1, run: "for ((i=0; i<2; i++)); do PATH=$PATH:/x echo $i; done"}]}`)
+	require.NoError(t, err)
+	assert.Contains(t, script, "the name worker is replaced by yours only")
+	calls, _, err := runScript(t, strings.Replace(script, "worker           worker", "worker node-c", 1), "run", "lab\n")
+	require.NoError(t, err)
+	assert.Contains(t, calls, "node-c fault; isolate_host")
+}
+
 func TestSleepAddsUpItsArguments(t *testing.T) {
 	t.Parallel()
 	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [

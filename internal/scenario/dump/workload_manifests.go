@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -239,7 +240,7 @@ func (d *Dump) annotationsOfOmittedParts(keys []string) map[objectName]map[strin
 			if value, has := ofCustomResource[objectName{top.Kind, pod.Namespace, top.Name}][key]; has {
 				add(key, value)
 			}
-			if value, has := pod.Annotations[key]; has && !isTerminated(pod) {
+			if value, has := pod.Annotations[key]; has && !isTerminated(pod) && metav1.GetControllerOfNoCopy(pod) != nil {
 				if template := d.templateOf(pod); template == nil || template.Annotations[key] != value {
 					add(key, value)
 				}
@@ -249,18 +250,27 @@ func (d *Dump) annotationsOfOmittedParts(keys []string) map[objectName]map[strin
 	return all
 }
 
-// mergeAnnotations adds annotations to an object. Different values of one key are joined with commas, so that none is lost.
+// mergeAnnotations adds annotations to an object. A second value of a key goes to the pod template if there is room, where it is checked
+// against the first. Any other is appended with a comma, so that none is lost.
 func mergeAnnotations(obj api.Object, added map[string][]string) {
 	if len(added) == 0 {
 		return
 	}
 	annotations := map[string]string{}
 	maps.Copy(annotations, obj.GetAnnotations())
+	template := api.PodTemplateOf(obj)
+	_, isPod := obj.(*corev1.Pod)
 	for key, values := range added { // any order: each key is set on its own
-		if own, has := annotations[key]; has && !slices.Contains(values, own) {
-			values = slices.Concat([]string{own}, values)
+		for _, value := range values {
+			switch own, has := annotations[key]; {
+			case !has || own == value:
+				annotations[key] = value
+			case template != nil && !isPod && cmp.Or(template.Annotations[key], value) == value:
+				metav1.SetMetaDataAnnotation(&template.ObjectMeta, key, value)
+			default:
+				annotations[key] += ", " + value
+			}
 		}
-		annotations[key] = strings.Join(values, ", ")
 	}
 	obj.SetAnnotations(annotations)
 }

@@ -94,7 +94,9 @@ func TestExportedWorkloadsKeepWhatTheyDependOn(t *testing.T) {
 	manifests, err := d.WorkloadManifests(func(api.Object) bool { return false }, "ksim.dev/quorum", "ksim.dev/needs")
 	require.NoError(t, err)
 	exported := mustRead(t, nodeReportingAt("a", "14:00"), string(manifests)).objectStore
-	assert.Equal(t, map[string]string{"ksim.dev/quorum": "2"}, exported.find(api.StatefulSets, "default", "queue").GetAnnotations())
+	queue := exported.find(api.StatefulSets, "default", "queue")
+	assert.Equal(t, "majority", queue.GetAnnotations()["ksim.dev/quorum"])
+	assert.Equal(t, "2", api.PodTemplateOf(queue).Annotations["ksim.dev/quorum"], "the custom resource's value")
 	assert.Equal(t, map[string]string{"ksim.dev/needs": "queue"}, exported.find(api.StatefulSets, "default", "web").GetAnnotations())
 	claim := exported.find(api.PersistentVolumeClaims, "default", "shared").(*corev1.PersistentVolumeClaim)
 	class := exported.find(api.StorageClasses, "", api.StorageClassOfClaim(claim)).(*storagev1.StorageClass)

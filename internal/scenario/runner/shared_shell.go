@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"ksim/internal/scenario"
@@ -17,6 +18,12 @@ import (
 // set up: a login, a working directory, an exported variable, or a function or variable that the later step names.
 
 const sharedShellRealEffect = "without your commands, the steps would share one shell"
+
+// workingDirectoryKey is the key of the working directory in programContextOf.
+const workingDirectoryKey = "the working directory"
+
+// absoluteCdPattern matches a script that begins by changing to an absolute path.
+var absoluteCdPattern = regexp.MustCompile(`^\s*cd +["']?[/~]`)
 
 // noteLoginOfSteps records on which machine the scenario's steps are logged in. Call it before the next step or typed command starts, and
 // after a running one has been moved to the background.
@@ -70,13 +77,17 @@ func (r *ScenarioRun) reportLostDefinitions(step scenario.Step, isDisplaced bool
 }
 
 // reportLostContext gives a notice if a step is about to run in another working directory than an earlier step has changed to, or without
-// a variable that an earlier step has exported. Any program may depend on these, so the text of the step does not matter.
+// a variable that an earlier step has exported. Any program may depend on these, unless the step sets them itself.
 func (r *ScenarioRun) reportLostContext(step scenario.Step, isDisplaced bool) {
 	var context map[string]string // a displaced step gets a new shell, which has nothing of what the steps have set up
 	if !isDisplaced {
 		context = programContextOf(r.ShellSession(shellMachineOf(&step)))
 	}
-	isOverridden := map[string]bool{}
+	isOverridden := map[string]bool{workingDirectoryKey: absoluteCdPattern.MatchString(step.Run)}
+	defined, needed := bash.DefinitionsOf(step.Run)
+	for _, name := range defined {
+		isOverridden[name] = !slices.Contains(needed, name)
+	}
 	for _, earlier := range slices.Backward(r.steps.foregroundStepsIn(shellMachineOf(&step))) {
 		for _, name := range slices.Sorted(maps.Keys(earlier.contextChanges)) {
 			if !isOverridden[name] && context[name] != earlier.contextChanges[name] && (isDisplaced || r.steps.isDisplaced(earlier)) {
@@ -103,7 +114,7 @@ func programContextOf(session *shell.Session) map[string]string {
 		}
 	}
 	if session.Dir != shell.HomeDir {
-		context["the working directory"] = session.Dir
+		context[workingDirectoryKey] = session.Dir
 	}
 	return context
 }

@@ -244,9 +244,14 @@ check:
         echo "with nodeName they bypass the scheduler, and all of them depend on $node" >&2
         exit 1
       fi
-      node=$(kubectl get deployment ${app} -n ${namespace} -o jsonpath='{.spec.template.spec.nodeSelector.kubernetes\.io/hostname}')
+      node=$(kubectl get deployment ${app} -n ${namespace} -o json | jq -r '.spec.template.spec |
+        def onlyNode: first((.matchExpressions[]?, .matchFields[]?) |
+          select(IN(.key; "kubernetes.io/hostname", "metadata.name") and .operator == "In" and (.values | length) == 1).values[0]) // null;
+        .nodeSelector["kubernetes.io/hostname"] //
+        ([.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[]? | onlyNode] | unique |
+          select(length == 1)[0]) // ""')
       if [ -n "$node" ]; then
-        echo "their nodeSelector leaves it no choice, and all of them depend on $node" >&2
+        echo "their node selector or affinity leaves it no choice, and all of them depend on $node" >&2
         exit 1
       fi
   # nslookup does not read /etc/hosts. It is retried because the pod that kubectl selects may be about to exit.

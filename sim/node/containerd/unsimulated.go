@@ -215,13 +215,18 @@ func (r *ImageRegistry) SimulationWarningsFor(written *api.Response) []string {
 		return nil
 	}
 	warnings := newUnsimulatedPrograms(written)
+	spec := template.Spec
 	if written.Previous != nil {
-		// A rollout from one unknown image to the next does not repeat the warning.
-		if previous := api.PodTemplateOf(written.Previous); len(UnmodeledServerImages(previous.Annotations, &previous.Spec)) > 0 {
-			return warnings
-		}
+		// A container that changes from one unknown image to the next does not get the warning again.
+		previous := api.PodTemplateOf(written.Previous)
+		unknown := UnmodeledServerImages(previous.Annotations, &previous.Spec)
+		spec.Containers = slices.DeleteFunc(slices.Clone(spec.Containers), func(c corev1.Container) bool {
+			return slices.ContainsFunc(previous.Spec.Containers, func(old corev1.Container) bool {
+				return old.Name == c.Name && slices.Contains(unknown, old.Image)
+			})
+		})
 	}
-	for _, image := range UnmodeledServerImages(template.Annotations, &template.Spec) {
+	for _, image := range UnmodeledServerImages(template.Annotations, &spec) {
 		if r.MarkImageWarned(image) {
 			warnings = append(warnings, UnmodeledServerWarning(image))
 		}

@@ -25,10 +25,11 @@ func DefinitionsOf(script string) (assigned, needed []string) {
 			needed = append(needed, name)
 		}
 	}
+	var temporary []*syntax.Assign // assignments before a command, which hold only for it
 	for node := range syntax.Preorder(file) {
 		switch n := node.(type) {
 		case *syntax.Assign:
-			if n.Name != nil {
+			if n.Name != nil && !slices.Contains(temporary, n) {
 				assign("$"+n.Name.Value, n.End())
 			}
 		case *syntax.WordIter:
@@ -39,6 +40,7 @@ func DefinitionsOf(script string) (assigned, needed []string) {
 			if len(n.Args) == 0 {
 				continue
 			}
+			temporary = append(temporary, n.Assigns...)
 			use("the function "+n.Args[0].Lit(), n.Pos())
 			if n.Args[0].Lit() == "read" {
 				for _, arg := range n.Args[1:] {
@@ -49,13 +51,25 @@ func DefinitionsOf(script string) (assigned, needed []string) {
 			if n.Param != nil {
 				use("$"+n.Param.Value, n.Param.Pos())
 			}
-		case *syntax.ArithmExp, *syntax.ArithmCmd: // Here, a variable needs no dollar sign.
+		case *syntax.ArithmExp, *syntax.ArithmCmd, *syntax.CStyleLoop: // Here, a variable needs no dollar sign.
 			for inner := range syntax.Preorder(n) {
-				if name, ok := inner.(*syntax.Lit); ok {
+				if target := targetOfArithmeticAssignment(inner); target != "" {
+					assign("$"+target, inner.Pos())
+				} else if name, ok := inner.(*syntax.Lit); ok {
 					use("$"+name.Value, name.Pos())
 				}
 			}
 		}
 	}
 	return assigned, needed
+}
+
+// targetOfArithmeticAssignment returns the variable that a node such as i=0 sets, or "" if the node is something else.
+func targetOfArithmeticAssignment(node syntax.Node) string {
+	if assignment, ok := node.(*syntax.BinaryArithm); ok && assignment.Op == syntax.Assgn {
+		if target, ok := assignment.X.(*syntax.Word); ok {
+			return target.Lit()
+		}
+	}
+	return ""
 }

@@ -14,6 +14,7 @@ metadata:
   name: queue
   namespace: default
   uid: queue
+  annotations: {ksim.dev/quorum: majority}
   ownerReferences: [{apiVersion: example.com/v1, kind: Queue, name: queue, uid: cr, controller: true}]
 spec:
   replicas: 2
@@ -117,3 +118,9 @@ kind: PersistentVolumeClaim
 metadata: {name: archive, namespace: default}
 spec: {volumeName: archive, storageClassName: "", accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
 status: {phase: Bound}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: bare, namespace: default, annotations: {ksim.dev/quorum: none}}
+spec: {nodeName: n1, containers: [{name: c, image: nginx}]}
+status: {phase: Running}
