@@ -42,8 +42,8 @@ files:
       [Service]
       ExecStart=/usr/local/bin/etcd --name=etcd-2 --data-dir=/var/lib/etcd \
         --initial-cluster=etcd-1=https://etcd-1:2380,etcd-2=https://etcd-2:2380 --initial-cluster-state=existing \
-        --initial-advertise-peer-urls=https://etcd-2:2380 --listen-peer-urls=https://etcd-2:2380 \
-        --advertise-client-urls=https://etcd-2:2379 --listen-client-urls=https://etcd-2:2379 \
+        --initial-advertise-peer-urls=https://etcd-2:2380 --listen-peer-urls=https://0.0.0.0:2380 \
+        --advertise-client-urls=https://etcd-2:2379 --listen-client-urls=https://0.0.0.0:2379 \
         --cert-file=/etc/etcd/etcd-server.crt --key-file=/etc/etcd/etcd-server.key \
         --trusted-ca-file=/etc/etcd/ca.crt --client-cert-auth=true \
         --peer-cert-file=/etc/etcd/etcd-server.crt --peer-key-file=/etc/etcd/etcd-server.key \

@@ -41,8 +41,8 @@ files:
       ExecStart=/usr/local/bin/etcd --name=etcd-1b --data-dir=/var/lib/etcd-1b \
         --initial-cluster=etcd-1=https://etcd-1:2380,etcd-1b=https://etcd-1:12380,etcd-2=https://etcd-2:2380 \
         --initial-cluster-state=existing \
-        --initial-advertise-peer-urls=https://etcd-1:12380 --listen-peer-urls=https://etcd-1:12380 \
-        --advertise-client-urls=https://etcd-1:12379 --listen-client-urls=https://etcd-1:12379 \
+        --initial-advertise-peer-urls=https://etcd-1:12380 --listen-peer-urls=https://0.0.0.0:12380 \
+        --advertise-client-urls=https://etcd-1:12379 --listen-client-urls=https://0.0.0.0:12379 \
         --cert-file=/etc/etcd/etcd-server.crt --key-file=/etc/etcd/etcd-server.key \
         --trusted-ca-file=/etc/etcd/ca.crt --client-cert-auth=true \
         --peer-cert-file=/etc/etcd/etcd-server.crt --peer-key-file=/etc/etcd/etcd-server.key \

@@ -136,7 +136,7 @@ type KubeadmBehavior struct {
 	AddsLoadBalancerLabel    bool              // an upgrade adds the label exclude-from-external-load-balancers to control plane Nodes
 	UpgradeCreatesSuperAdmin bool              // upgrade apply writes super-admin.conf, and an admin.conf that is not in system:masters
 	InstallsMissingAddons    bool              // an upgrade installs an add-on that the cluster lacks
-	SkipsDisabledAddons      bool              // an upgrade reports a missing add-on as disabled, and skips its phase
+	SkipsDisabledAddons      bool              // an upgrade skips the add-ons that the configuration disables, and installs missing ones
 
 	// The following fields select the wording of the messages that the command prints.
 
@@ -360,8 +360,8 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		AddsLoadBalancerLabel: minor == 21,
 		// Source: createSuperAdminKubeConfig in cmd/kubeadm/app/phases/upgrade/postupgrade.go, v1.29.
 		UpgradeCreatesSuperAdmin: minor == 29,
-		InstallsMissingAddons:    minor < 19 || minor == 32,
-		SkipsDisabledAddons:      minor >= 33,
+		InstallsMissingAddons:    minor < 19,
+		SkipsDisabledAddons:      minor >= 32, // since v1.32.1 (kubernetes/kubernetes#129429)
 
 		StackTraceHint:           minor >= 16,
 		UniformErrorFormat:       minor >= 34,

@@ -95,7 +95,7 @@ func (c *Cluster) installBinary(h *host, pod *phases.StaticPod, settings ...stri
 
 // installEtcd installs an etcd member as a systemd service. All such members bootstrap together as one new cluster.
 func (c *Cluster) installEtcd(h *host) {
-	member := phases.EtcdMember{Name: h.Name, Host: h.Name, DataDir: phases.EtcdDataDir, State: "new",
+	member := phases.EtcdMember{Name: h.Name, Host: h.Name, ListensEverywhere: true, DataDir: phases.EtcdDataDir, State: "new",
 		InitialCluster: c.initialClusterPeers(c.etcdHosts()), CAFile: etcdPkiDir + "ca.crt",
 		ServerCert: etcdPkiDir + "etcd-server", PeerCert: etcdPkiDir + "etcd-server"}
 	var settings []string
@@ -162,11 +162,10 @@ func (c *Cluster) roleTaints(h *host) []string {
 	return taints
 }
 
-// installKubelet installs the container runtime and the kubelet.
-func (c *Cluster) installKubelet(h *host) {
+// kubeletCommandLine returns the command line of a machine's kubelet. It registers its Node with the given taints and those of the spec.
+func (c *Cluster) kubeletCommandLine(h *host, taints []string) []string {
 	labels := map[string]string{}
 	var flags []string
-	taints := c.roleTaints(h)
 	if c.spec.InstallMethod != spec.InstallKubeadm { // with kubeadm, the package's systemd drop-in sets these flags
 		flags = []string{"kubeconfig=" + phases.KubeletConf, "config=" + phases.KubeletConfigPath}
 	}
@@ -187,6 +186,11 @@ func (c *Cluster) installKubelet(h *host) {
 	if len(taints) > 0 {
 		flags = append(flags, "register-with-taints="+strings.Join(taints, ","))
 	}
+	return phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...)
+}
+
+// installKubelet installs the container runtime and the kubelet.
+func (c *Cluster) installKubelet(h *host) {
 	mustSucceed(c.kubeadmNode(h).WriteKubeletCredentials(c.caCertificate()))
 	if c.spec.InstallMethod == spec.InstallKubeadm {
 		mustSucceed(c.kubeadmNode(h).WriteKubeletFiles())
@@ -198,7 +202,7 @@ func (c *Cluster) installKubelet(h *host) {
 	h.machine.Disk().MakeDir(phases.ManifestDir) // the kubelet package creates this directory
 	h.installPackagedService("containerd", systemdUnitText("containerd container runtime", "/usr/bin/containerd", "Restart=always",
 		"RestartSec=5", "KillMode=process"), "/usr/bin/containerd")
-	h.installKubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.InstallMethod == spec.InstallKubeadm)
+	h.installKubeletService(c.kubeletCommandLine(h, c.roleTaints(h)), c.spec.InstallMethod == spec.InstallKubeadm)
 	h.installRuntimeConfig()
 	if c.spec.Addons {
 		return // with add-ons, kube-proxy runs as a DaemonSet
@@ -259,8 +263,26 @@ func (h *host) installKubeletService(argv []string, kubeadm bool) {
 		return
 	}
 	h.writeFile("/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf", []byte(kubeletDropIn))
-	h.writeFile("/etc/default/kubelet", []byte("KUBELET_EXTRA_ARGS="+strings.Join(argv[1:], " ")+"\n"))
+	h.writeKubeletExtraArgs(argv)
 	h.installPackagedService("kubelet", unit(packages.UsrBin+"kubelet"), packages.UsrBin+"kubelet")
+}
+
+// writeKubeletExtraArgs writes the flags of a command line to the file from which kubeadm's drop-in takes additional flags.
+func (h *host) writeKubeletExtraArgs(argv []string) {
+	h.writeFile("/etc/default/kubelet", []byte("KUBELET_EXTRA_ARGS="+strings.Join(argv[1:], " ")+"\n"))
+}
+
+// removeRoleTaintFlags removes the control plane taint from the kubelets' configuration, once their Nodes exist. kubeadm sets that taint
+// through the API, so a Node that registers again lacks it. The installation uses the flag only so that no pod can come before the taint.
+func (c *Cluster) removeRoleTaintFlags() {
+	if c.spec.InstallMethod != spec.InstallKubeadm {
+		return
+	}
+	for _, h := range c.controlPlaneOrEtcdHosts {
+		if h.HasRole(spec.RoleControlPlane) && c.roleTaints(h) != nil {
+			h.writeKubeletExtraArgs(c.kubeletCommandLine(h, nil))
+		}
+	}
 }
 
 func formatSortedLabels(labels map[string]string) string {

@@ -299,5 +299,6 @@ func (c *Cluster) runFinalKubeadmPhases(admin *host) {
 		for _, r := range requests {
 			i.retryAdminRequest("https://"+c.spec.ControlPlaneEndpoint(), r)
 		}
+		c.removeRoleTaintFlags()
 	})
 }

@@ -259,11 +259,15 @@ func (c *Config) validate() error {
 }
 
 // checkBindHosts returns an error if a listen URL has a host name (checkBindURLs in embed/config.go). Unlike etcd, ksim accepts the
-// name of a machine, because scenarios use names in place of addresses.
+// name of a machine, with a notice.
 func (c *Config) checkBindHosts(m *hardware.Machine) error {
 	for _, u := range slices.Concat(c.ListenPeerURLs, c.ListenClientURLs, c.ListenMetricsURLs) {
 		host, _, err := hardware.SplitAddress(u)
-		if err != nil || host == "localhost" || m.Datacenter().Machine(host) != nil {
+		if err != nil || host == "localhost" {
+			continue
+		}
+		if named := m.Datacenter().Machine(host); named != nil && host == named.Name {
+			m.ReportUnmodeled("etcd listens on a URL with the name "+host, "a real member exits unless it gets an IP address, such as "+named.IP())
 			continue
 		}
 		if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err != nil {

@@ -261,7 +261,8 @@ func (t *transaction) addPackageRequest(request string) int {
 	if now != nil && now.Held {
 		t.changedHeldPackages = append(t.changedHeldPackages, name)
 	}
-	t.packagesToInstall = append(t.packagesToInstall, packages.Package{Name: name, Version: found, Held: now != nil && now.Held})
+	// Installing a held package ends its hold (checked with apt 2.6.1).
+	t.packagesToInstall = append(t.packagesToInstall, packages.Package{Name: name, Version: found})
 	return 0
 }
 

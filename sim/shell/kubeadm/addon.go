@@ -10,6 +10,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/cluster/kubeadm/config"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/kubeadm/addons"
@@ -17,7 +18,7 @@ import (
 
 // Models kubeadm init phase addon, and the point at which an upgrade updates the add-ons (cmd/phases/init/addons.go,
 // cmd/phases/upgrade/addons.go, phases/upgrade/postupgrade.go, v1.11 to v1.37; up to v1.12 the command is alpha phase
-// addon). Leaves out: the installation of missing add-ons during an upgrade (kubeadm up to v1.18, and v1.32), the
+// addon). Leaves out: the installation of missing add-ons during an upgrade (kubeadm up to v1.18), the
 // need for --ignore-preflight-errors in later releases if CoreDNS is missing, --print-manifest, and patches.
 
 // alphaPhase implements kubeadm alpha phase, the predecessor of init phase up to v1.12.
@@ -31,7 +32,7 @@ func (r *invocation) alphaPhase() error {
 // installAddon implements a subphase of the addon phase.
 func (i *initRun) installAddon(name string) error {
 	c := i.clusterConfig
-	if name == "coredns" && c.DNS.Disabled || name == "kube-proxy" && c.Proxy != nil && c.Proxy.Disabled {
+	if isAddonDisabled(c, name) {
 		return nil
 	}
 	if i.dryRun {
@@ -46,6 +47,23 @@ func (i *initRun) installAddon(name string) error {
 		return install.EnsureDNS()
 	}
 	return install.EnsureProxy()
+}
+
+// isAddonDisabled reports whether a configuration disables the named add-on.
+func isAddonDisabled(c *config.ClusterConfiguration, name string) bool {
+	return name == "coredns" && c.DNS.Disabled || name == "kube-proxy" && c.Proxy != nil && c.Proxy.Disabled
+}
+
+// disableSkippedAddons records in the configuration which add-ons --skip-phases leaves out, so that upgrades skip them, too
+// (manageSkippedAddons in cmd/init.go, v1.36).
+func (i *initRun) disableSkippedAddons() {
+	c, skipped := i.clusterConfig, i.listFlag("skip-phases")
+	if c.Proxy == nil { // The configuration has these fields only since v1beta4.
+		return
+	}
+	skipsAll := slices.Contains(skipped, "addon")
+	c.DNS.Disabled = c.DNS.Disabled || skipsAll || slices.Contains(skipped, "addon/coredns")
+	c.Proxy.Disabled = c.Proxy.Disabled || skipsAll || slices.Contains(skipped, "addon/kube-proxy")
 }
 
 // newAddonInstaller returns an add-on installer for the given Kubernetes release that behaves like this kubeadm version.
@@ -74,6 +92,7 @@ func (u *upgrade) upgradeAddons(names ...string) error {
 	}
 	install := u.newAddonInstaller(u.targetRelease)
 	install.IsUpgrade = true
+	install.Registry = cmp.Or(cluster.ImageRepository, install.Registry)
 	install.ServiceSubnet = cmp.Or(cluster.Networking.ServiceSubnet, install.ServiceSubnet)
 	install.DNSDomain = cmp.Or(cluster.Networking.DNSDomain, install.DNSDomain)
 	if admin.ClusterOf(u.Env).Spec().LoadBalancerKind() != spec.BalancerPerNode {
@@ -82,7 +101,9 @@ func (u *upgrade) upgradeAddons(names ...string) error {
 	for i, name := range names {
 		_, err := u.getObject(api.ConfigMaps, metav1.NamespaceSystem, name)
 		missing := api.IsNotFound(err)
-		if missing && u.version.Kubeadm.SkipsDisabledAddons {
+		// A cluster that has started without add-ons counts as one in which they are disabled.
+		isDisabled := isAddonDisabled(cluster, name) || missing && !admin.ClusterOf(u.Env).Spec().Addons
+		if isDisabled && u.version.Kubeadm.SkipsDisabledAddons {
 			u.Printf("[upgrade/addon] Skipping the addon/%s phase. The addon is disabled.\n", name)
 			continue
 		}
@@ -100,7 +121,7 @@ func (u *upgrade) upgradeAddons(names ...string) error {
 				return nil
 			}
 		}
-		if missing {
+		if missing && !u.version.Kubeadm.SkipsDisabledAddons {
 			u.reportMissingAddon(name)
 			continue
 		}

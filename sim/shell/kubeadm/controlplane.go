@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -207,7 +208,37 @@ func (j *joinRun) markControlPlanePhase() error {
 // markNodeAsControlPlane applies this release's control plane labels and taints to the machine's Node.
 func (r *invocation) markNodeAsControlPlane() error {
 	r.logControlPlaneMarking()
-	return r.patchNode(r.nodeName, types.StrategicMergePatchType, json.RawMessage(r.localNode().MarkControlPlanePatch()))
+	if err := r.patchNode(r.nodeName, types.StrategicMergePatchType, json.RawMessage(r.localNode().MarkControlPlanePatch())); err != nil {
+		return err
+	}
+	var err error
+	r.pollUntil(time.Minute, apiRetryInterval, func() bool {
+		err = r.addControlPlaneTaints()
+		return err == nil
+	})
+	return err
+}
+
+// addControlPlaneTaints adds this release's control plane taints to the machine's Node. It fails if the Node changes meanwhile.
+func (r *invocation) addControlPlaneTaints() error {
+	object, err := r.getObject(api.Nodes, "", r.nodeName)
+	if err != nil {
+		return err
+	}
+	node := object.(*corev1.Node).DeepCopy()
+	var missing []corev1.Taint
+	for _, key := range r.version.Kubeadm.ControlPlaneTaints {
+		taint := corev1.Taint{Key: key, Effect: corev1.TaintEffectNoSchedule}
+		if !slices.ContainsFunc(node.Spec.Taints, func(other corev1.Taint) bool { return other.MatchTaint(&taint) }) {
+			missing = append(missing, taint)
+		}
+	}
+	if missing == nil {
+		return nil
+	}
+	node.Spec.Taints = append(missing, node.Spec.Taints...)
+	_, err = r.client.Do(r.proc, &api.Request{Verb: api.Update, Resource: api.Nodes, Name: node.Name, Object: node, Timeout: requestTimeout})
+	return err
 }
 
 // patchNode patches a Node, retrying for up to a minute (apiclient.PatchNode).

@@ -185,6 +185,7 @@ func (r *invocation) newInitRun() (*initRun, error) {
 	}
 	c.KubernetesVersion = i.release.Version()
 	c.SetDefaults(r.version)
+	i.disableSkippedAddons()
 	if err := c.Validate(r.version); err != nil {
 		return nil, &statusError{exitCodeValidation, err}
 	}

@@ -69,8 +69,8 @@ func EtcdRelease(kubeadm, controlPlane *api.Release) *api.Release {
 func (n *Node) EtcdPod(members []string, state string) *StaticPod {
 	local := cmp.Or(n.ClusterConfig.Etcd.Local, &config.LocalEtcd{})
 	const certs = pki.Dir + "etcd/"
-	member := EtcdMember{Name: n.Machine.Name, Host: n.AdvertiseAddress(), DataDir: EtcdDataDirOf(n.ClusterConfig), InitialCluster: members,
-		State: state, CAFile: certs + "ca.crt", ServerCert: certs + "server", PeerCert: certs + "peer"}
+	member := EtcdMember{Name: n.Machine.Name, Host: n.AdvertiseAddress(), DataDir: EtcdDataDirOf(n.ClusterConfig),
+		InitialCluster: members, State: state, CAFile: certs + "ca.crt", ServerCert: certs + "server", PeerCert: certs + "peer"}
 	release := EtcdRelease(n.KubeadmRelease, n.Release)
 	flags := member.Flags(release)
 	switch {
@@ -106,7 +106,9 @@ func EtcdDataDirOf(c *config.ClusterConfiguration) string {
 
 // EtcdMember describes an etcd member, whether it runs as a static pod or as a service.
 type EtcdMember struct {
-	Name, Host, DataDir  string
+	Name, DataDir        string
+	Host                 string   // the name or address that it advertises
+	ListensEverywhere    bool     // listen on all addresses; if false, on Host, which must then be an IP address
 	InitialCluster       []string // NAME=URL entries; empty for a cluster of one
 	State                string   // --initial-cluster-state; "" omits the flag
 	CAFile               string
@@ -120,6 +122,10 @@ func (m EtcdMember) Flags(release *api.Release) []string {
 		metrics = ""
 	}
 	client, peer := ClientURL(m.Host), PeerURL(m.Host)
+	listenClient, listenPeer := ClientURL("127.0.0.1")+","+client, peer
+	if m.ListensEverywhere {
+		listenClient, listenPeer = ClientURL("0.0.0.0"), PeerURL("0.0.0.0")
+	}
 	return []string{
 		"advertise-client-urls=" + client,
 		"cert-file=" + m.ServerCert + ".crt",
@@ -129,9 +135,9 @@ func (m EtcdMember) Flags(release *api.Release) []string {
 		"initial-cluster=" + cmp.Or(strings.Join(m.InitialCluster, ","), m.Name+"="+peer),
 		"initial-cluster-state=" + m.State,
 		"key-file=" + m.ServerCert + ".key",
-		"listen-client-urls=" + ClientURL("127.0.0.1") + "," + client,
+		"listen-client-urls=" + listenClient,
 		"listen-metrics-urls=" + metrics,
-		"listen-peer-urls=" + peer,
+		"listen-peer-urls=" + listenPeer,
 		"name=" + m.Name,
 		"peer-cert-file=" + m.PeerCert + ".crt",
 		"peer-client-cert-auth=true",

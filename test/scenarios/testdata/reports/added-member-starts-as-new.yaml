@@ -11,7 +11,7 @@ steps:
       export ETCDCTL_API=3 ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key
       export ETCDCTL_ENDPOINTS=https://etcd-1:2379
       etcdctl member remove $(etcdctl member list | grep etcd-3 | cut -d, -f1); systemctl stop etcd; rm -rf /var/lib/etcd/*; sleep 10
-      sed -i 's/etcd-3:2380/etcd-3:2390/' /etc/systemd/system/etcd.service; systemctl daemon-reload
+      sed -i -E 's/(etcd-3|0.0.0.0):2380/\1:2390/' /etc/systemd/system/etcd.service; systemctl daemon-reload
       etcdctl member add etcd-3 --peer-urls=https://etcd-3:2390
       timeout 30 systemctl restart etcd; sleep 10; journalctl -u etcd -n 40
     output: 'request cluster ID mismatch|request sent was ignored.*cluster ID mismatch'
