@@ -7,10 +7,12 @@ source: https://kubernetes.io/docs/reference/access-authn-authz/rbac/#auto-recon
 complaint: lease-not-renewed
 touches: [controller-manager]
 steps:
-  - name: somebody empties a binding, and keeps the API server from restoring it
+  - name: somebody empties two bindings, and keeps the API server from restoring them
     run: |
-      kubectl annotate clusterrolebinding system:kube-controller-manager rbac.authorization.kubernetes.io/autoupdate=false --overwrite
-      kubectl patch clusterrolebinding system:kube-controller-manager --type=json -p '[{"op": "remove", "path": "/subjects"}]'
+      for binding in clusterrolebinding/system:kube-controller-manager rolebinding/system::leader-locking-kube-controller-manager; do
+        kubectl -n kube-system annotate $binding rbac.authorization.kubernetes.io/autoupdate=false --overwrite
+        kubectl -n kube-system patch $binding --type=json -p '[{"op": "remove", "path": "/subjects"}]'
+      done
       sleep 60
 evidence:
   - {run: 'kubectl logs -n kube-system kube-controller-manager-${controlPlane} --tail=2', shows: forbidden}
@@ -21,13 +23,18 @@ hints:
   - The controller manager may not do its work. Which ClusterRoleBinding should allow it? Compare it with the scheduler's.
   - Add the user system:kube-controller-manager to the ClusterRoleBinding of the same name.
 repair: |
-  kubectl set subject clusterrolebinding system:kube-controller-manager --user=system:kube-controller-manager
-  kubectl annotate clusterrolebinding system:kube-controller-manager rbac.authorization.kubernetes.io/autoupdate=true --overwrite
+  for binding in clusterrolebinding/system:kube-controller-manager rolebinding/system::leader-locking-kube-controller-manager; do
+    kubectl -n kube-system set subject $binding --user=system:kube-controller-manager
+    kubectl -n kube-system annotate $binding rbac.authorization.kubernetes.io/autoupdate=true --overwrite
+  done
   sleep 60
 explanation: |
   The control plane's components are users like any other, and get their permissions through RBAC. "Forbidden" names the user, the verb
   and the resource, and `kubectl auth can-i --as` repeats the question. An API server restores the default roles and bindings when it
   starts, except those whose annotation `rbac.authorization.kubernetes.io/autoupdate` is `false`.
+
+  The RoleBinding `system::leader-locking-kube-controller-manager` in `kube-system` was emptied, too. With that one alone, the controller
+  manager would hold its Lease and still be unable to work.
 wrong:
   - {name: the pods are deleted, run: kubectl delete pods -n kube-system -l component=kube-controller-manager}
   - name: every user becomes an administrator

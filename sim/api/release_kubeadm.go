@@ -136,6 +136,7 @@ type KubeadmBehavior struct {
 	AddsLoadBalancerLabel    bool              // an upgrade adds the label exclude-from-external-load-balancers to control plane Nodes
 	UpgradeCreatesSuperAdmin bool              // upgrade apply writes super-admin.conf, and an admin.conf that is not in system:masters
 	InstallsMissingAddons    bool              // an upgrade installs an add-on that the cluster lacks
+	MigratesImageRegistry    bool              // an upgrade replaces the registry k8s.gcr.io by registry.k8s.io
 	SkipsDisabledAddons      bool              // an upgrade skips the add-ons that the configuration disables, and installs missing ones
 
 	// The following fields select the wording of the messages that the command prints.
@@ -361,6 +362,7 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		// Source: createSuperAdminKubeConfig in cmd/kubeadm/app/phases/upgrade/postupgrade.go, v1.29.
 		UpgradeCreatesSuperAdmin: minor == 29,
 		InstallsMissingAddons:    minor < 19,
+		MigratesImageRegistry:    minor == 25, // kubernetes/kubernetes#110343
 		SkipsDisabledAddons:      minor >= 32, // since v1.32.1 (kubernetes/kubernetes#129429)
 
 		StackTraceHint:           minor >= 16,

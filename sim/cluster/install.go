@@ -263,13 +263,15 @@ func (h *host) installKubeletService(argv []string, kubeadm bool) {
 		return
 	}
 	h.writeFile("/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf", []byte(kubeletDropIn))
-	h.writeKubeletExtraArgs(argv)
+	h.writeFile(kubeletExtraArgsPath, []byte(formatKubeletExtraArgs(argv)))
 	h.installPackagedService("kubelet", unit(packages.UsrBin+"kubelet"), packages.UsrBin+"kubelet")
 }
 
-// writeKubeletExtraArgs writes the flags of a command line to the file from which kubeadm's drop-in takes additional flags.
-func (h *host) writeKubeletExtraArgs(argv []string) {
-	h.writeFile("/etc/default/kubelet", []byte("KUBELET_EXTRA_ARGS="+strings.Join(argv[1:], " ")+"\n"))
+// kubeletExtraArgsPath is the file from which kubeadm's drop-in takes additional flags for the kubelet.
+const kubeletExtraArgsPath = "/etc/default/kubelet"
+
+func formatKubeletExtraArgs(argv []string) string {
+	return "KUBELET_EXTRA_ARGS=" + strings.Join(argv[1:], " ") + "\n"
 }
 
 // removeRoleTaintFlags removes the control plane taint from the kubelets' configuration, once their Nodes exist. kubeadm sets that taint
@@ -279,8 +281,12 @@ func (c *Cluster) removeRoleTaintFlags() {
 		return
 	}
 	for _, h := range c.controlPlaneOrEtcdHosts {
-		if h.HasRole(spec.RoleControlPlane) && c.roleTaints(h) != nil {
-			h.writeKubeletExtraArgs(c.kubeletCommandLine(h, nil))
+		if !h.HasRole(spec.RoleControlPlane) {
+			continue
+		}
+		installed, wanted := formatKubeletExtraArgs(c.kubeletCommandLine(h, c.roleTaints(h))), formatKubeletExtraArgs(c.kubeletCommandLine(h, nil))
+		if installed != wanted && h.machine.Disk().ReadText(kubeletExtraArgsPath) == installed { // A scenario may bring its own file.
+			h.writeFile(kubeletExtraArgsPath, []byte(wanted))
 		}
 	}
 }

@@ -80,7 +80,8 @@ func (w *scriptWriter) noteNamesThatAreNotReplaced() {
 	for _, m := range w.scenario.Spec.Machines() {
 		isMentioned := slices.ContainsFunc(w.scenario.Steps, func(s scenario.Step) bool { return strings.Contains(s.Run, m.Name) })
 		if isMentioned && m.Name != spec.AdminMachineName && !strings.Contains(m.Name, "-") {
-			appendUnique(&w.caveats, "in the steps, the name %s is replaced by yours only in the arguments of fault, ssh and kubectl.", m.Name)
+			appendUnique(&w.caveats, "the name %s is replaced by yours only in the arguments of fault, ssh and kubectl, and in all of a "+
+				"step with on:, even where it names a variable or program.", m.Name)
 		}
 	}
 }

@@ -88,6 +88,7 @@ func (r *invocation) configureLocalNode(node *config.NodeRegistration, endpoint 
 	}
 	r.appendToFlag("ignore-preflight-errors", node.IgnorePreflightErrors)
 	r.kubeletArgs = node.KubeletExtraArgs.Flags
+	r.wantsNoTaints = node.Taints != nil && len(node.Taints) == 0
 }
 
 // checkAPIEndpoint validates the address and port of the local API server.

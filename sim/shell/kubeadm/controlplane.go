@@ -211,6 +211,9 @@ func (r *invocation) markNodeAsControlPlane() error {
 	if err := r.patchNode(r.nodeName, types.StrategicMergePatchType, json.RawMessage(r.localNode().MarkControlPlanePatch())); err != nil {
 		return err
 	}
+	if r.wantsNoTaints {
+		return nil
+	}
 	var err error
 	r.pollUntil(time.Minute, apiRetryInterval, func() bool {
 		err = r.addControlPlaneTaints()
@@ -285,8 +288,10 @@ func (r *invocation) logControlPlaneMarking() {
 	for _, key := range r.version.Kubeadm.ControlPlaneTaints {
 		taints = append(taints, key+":NoSchedule")
 	}
-	r.Printf("[%s] Marking the node %s as %s by adding the label%s\n[%[1]s] Marking the node %[2]s as %[3]s by adding "+
-		"the taints %[5]v\n", tag, r.nodeName, role, labelText, taints)
+	r.Printf("[%s] Marking the node %s as %s by adding the label%s\n", tag, r.nodeName, role, labelText)
+	if !r.wantsNoTaints {
+		r.Printf("[%s] Marking the node %s as %s by adding the taints %v\n", tag, r.nodeName, role, taints)
+	}
 }
 
 // leaveEtcd removes this machine's member from etcd, unless it is the last one. Up to v1.18, kubeadm tries for 50s to

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -104,6 +105,9 @@ func (r *invocation) clusterConfiguration() (*config.ClusterConfiguration, error
 		return nil, fmt.Errorf("failed to decode cluster configuration data: %w", err)
 	}
 	stored.SetDefaults(r.version)
+	if r.version.Kubeadm.MigratesImageRegistry && strings.HasPrefix(r.command, "upgrade") && stored.ImageRepository == "k8s.gcr.io" {
+		stored.ImageRepository = r.version.Kubeadm.ImageRegistry
+	}
 	r.certValidity = phases.CertValidity(stored)
 	r.reportUnmodeledSettings(stored.UnmodeledSettings())
 	r.storedConfig = stored

@@ -62,6 +62,7 @@ type invocation struct {
 	configOverride *config.ClusterConfiguration
 	storedConfig   *config.ClusterConfiguration // the cluster's configuration, once it has been read
 	kubeletArgs    []spec.Flag                  // nodeRegistration.kubeletExtraArgs of --config
+	wantsNoTaints  bool                         // nodeRegistration.taints of --config is an empty list
 	advice         program.Advice               // advice to print after the error message
 }
 

@@ -321,6 +321,11 @@ func (r *invocation) runConfigImages() error {
 		registry + "/kube-controller-manager:" + release.Version(), registry + "/kube-scheduler:" + release.Version(),
 		registry + "/kube-proxy:" + release.Version(), addons.DNSImage(registry, release),
 		registry + "/pause:" + release.Pause, registry + "/etcd:" + phases.EtcdRelease(r.version, release).Etcd} {
+		if file != nil && file.Cluster != nil && slices.ContainsFunc(addonNames[:], func(name string) bool {
+			return isAddonDisabled(file.Cluster, name) && strings.Contains(image, "/"+name+":")
+		}) {
+			continue
+		}
 		if r.operands[0] == "list" {
 			r.Printf("%s\n", image)
 			continue

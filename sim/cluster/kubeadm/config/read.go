@@ -232,7 +232,7 @@ func (f *File) UnmodeledSettings(machine string) []string {
 		list = append(list, f.Cluster.UnmodeledSettings()...)
 	}
 	node := func(n *NodeRegistration) {
-		list.addIf(n.Taints != nil, "nodeRegistration.taints")
+		list.addIf(len(n.Taints) > 0, "nodeRegistration.taints")
 		list.addIf(n.Name != "" && n.Name != machine, "nodeRegistration.name")
 		list.addIf(n.CRISocket != "" && !IsContainerdSocket(n.CRISocket), "nodeRegistration.criSocket")
 		list.addIf(n.ImagePullPolicy != "" && n.ImagePullPolicy != "IfNotPresent", "nodeRegistration.imagePullPolicy")

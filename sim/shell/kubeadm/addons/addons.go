@@ -22,10 +22,10 @@ type Config struct {
 	DNSDomain         string       // the cluster domain, such as cluster.local
 }
 
-// DNSImage returns the image of CoreDNS that a release installs from a registry. Only Kubernetes' own registries have it in a
+// DNSImage returns the image of CoreDNS that a release installs from a registry. Only its default registry has it in a
 // subdirectory (GetDNSImage in images/images.go, v1.36).
 func DNSImage(registry string, r *api.Release) string {
-	if r.Addons.DNSImageSubdirectory && (registry == "registry.k8s.io" || registry == "k8s.gcr.io") {
+	if r.Addons.DNSImageSubdirectory && registry == r.Kubeadm.ImageRegistry {
 		registry += "/coredns"
 	}
 	return registry + "/coredns:" + r.CoreDNS

@@ -1,4 +1,4 @@
-# The controller manager cannot renew its Lease without its ClusterRoleBinding, and the scheduler cannot bind pods without its own.
+# The controller manager cannot renew its Lease without its two bindings, and the scheduler cannot bind pods without its ClusterRoleBinding.
 # Source: the log lines are those of v1.34.3 with a user who has no permissions.
 ksim: 1
 name: components-without-their-roles

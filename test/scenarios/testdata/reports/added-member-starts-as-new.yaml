@@ -6,6 +6,7 @@ name: added-member-starts-as-new
 cluster: {kubernetes: v1.17, install: systemd, topology: external, controlPlanes: 1, etcd: 3, workers: 0}
 steps:
   - name: etcd-3 is added as a member with a new peer URL, and starts with the state new
+    at: 10s
     on: etcd-3
     run: |
       export ETCDCTL_API=3 ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key
