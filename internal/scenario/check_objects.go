@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
 	"reflect"
 	"regexp"
 	"slices"
@@ -469,6 +470,22 @@ const (
 )
 
 func isAnnotationForWhatif(key string) bool { return key == QuorumAnnotation || key == NeedsAnnotation }
+
+// IntendedAnnotationKey returns the key of the quorum or needs annotation if the given key is that one, or has a mistake in either its
+// prefix or its name. Otherwise it returns "".
+func IntendedAnnotationKey(key string) string {
+	const prefix = "ksim.dev/"
+	known := []string{QuorumAnnotation, NeedsAnnotation}
+	if strings.HasPrefix(key, prefix) {
+		return source.ClosestWord(key, known)
+	}
+	withRightPrefix := prefix + path.Base(key)
+	isAboutContainer := strings.HasPrefix(key, containerd.AnnotationPrefix)
+	if IsAnnotationForKsim(key) && !isAboutContainer && slices.Contains(known, withRightPrefix) {
+		return withRightPrefix
+	}
+	return ""
+}
 
 // checkLabelsMeantAsAnnotations warns about labels that have the key of an annotation for whatif. labels may be nil.
 func (m *manifestChecker) checkLabelsMeantAsAnnotations(labels *source.Node) {

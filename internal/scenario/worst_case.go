@@ -65,9 +65,12 @@ func copyWorkloads(inputs []*manifest.Input) (*ClusterCopy, []dump.OmittedWorklo
 			isInManifests[objectID(o.Kind, o.Namespace, o.Name)] = true
 		}
 	}
-	text, err := d.WorkloadManifests(func(obj api.Object) bool {
+	isDefinedElsewhere := func(obj api.Object) bool {
 		return isInManifests[objectID(api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName())]
-	}, QuorumAnnotation, NeedsAnnotation)
+	}
+	// Misspelled keys are kept too, so that they are reported.
+	describesWorkload := func(key string) bool { return IntendedAnnotationKey(key) != "" }
+	text, err := d.WorkloadManifests(isDefinedElsewhere, describesWorkload)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -75,6 +78,9 @@ func copyWorkloads(inputs []*manifest.Input) (*ClusterCopy, []dump.OmittedWorklo
 	workloads, err := manifest.ReadManifests(name, text)
 	if err != nil {
 		return nil, nil, err
+	}
+	for _, o := range workloads.Manifests {
+		o.Line = 0 // The user never sees the generated text.
 	}
 	c, err := newClusterCopy(slices.Insert(manifests, 0, workloads), CopyOptions{WithoutNodes: true})
 	if err != nil {

@@ -69,15 +69,24 @@ func (w *scriptWriter) checkDurations(c *executedCommand) {
 	}
 	isScriptSleep := c.args[0] == "sleep" && c.machine == spec.AdminMachineName
 	for i, word := range c.args[1:] {
-		duration, isDuration := shellutils.ParseSleep(word)
-		if isDuration && !gnuDurationPattern.MatchString(word) && (!isScriptSleep || !faultValuePattern.MatchString(word)) {
-			w.reportUnsupported(c.step, "the real %s does not accept %s; write %s", c.args[0], word, formatSeconds(duration))
+		value, isAttached := attachedKillAfter(word)
+		duration, isDuration := shellutils.ParseSleep(value)
+		if isDuration && !gnuDurationPattern.MatchString(value) && (!isScriptSleep || !faultValuePattern.MatchString(value)) {
+			w.reportUnsupported(c.step, "the real %s does not accept %s; write %s", c.args[0], value, formatSeconds(duration))
 		}
-		if isOptionValue := slices.Contains([]string{"-k", "--kill-after", "-s", "--signal"}, c.args[i]); c.args[0] == "timeout" &&
-			isDuration && !isOptionValue {
+		isOptionValue := isAttached || slices.Contains([]string{"-k", "--kill-after", "-s", "--signal"}, c.args[i])
+		if c.args[0] == "timeout" && isDuration && !isOptionValue {
 			return // The rest is the command.
 		}
 	}
+}
+
+// attachedKillAfter returns the duration in a word such as --kill-after=5s or -k5s, and true. It returns any other word as it is.
+func attachedKillAfter(word string) (value string, isAttached bool) {
+	if value, isAttached = strings.CutPrefix(word, "--kill-after="); isAttached {
+		return value, true
+	}
+	return strings.CutPrefix(word, "-k")
 }
 
 // checkStateFromEarlierSteps rejects a step with "on" that uses a variable or function of an earlier step on that machine, and adds a

@@ -204,6 +204,8 @@ func TestUntranslatableStepsAreRejected(t *testing.T) {
 		{`{run: fault partition cp-1 worker-1 --reject=false}`, "cannot read --reject=false"},
 		{`{run: fault crash worker-1; ssh cp-1 sleep 500ms}`, "the real sleep does not accept 500ms; write 0.5"},
 		{`{run: fault crash worker-1; timeout -k 1 1m10s true}`, "the real timeout does not accept 1m10s; write 70"},
+		{`{run: fault crash worker-1; timeout --kill-after=1m20s 5 true}`, "the real timeout does not accept 1m20s; write 80"},
+		{`{run: fault crash worker-1; timeout --kill-after=5 1m30s true}`, "the real timeout does not accept 1m30s; write 90"},
 		{`{run: fault crash worker-1}, {on: cp-1, run: dir=/tmp/x}, {on: cp-1, run: rm -rf $dir/y}`, "it needs $dir of step 2"},
 	} {
 		_, err := writeScript(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -13,9 +12,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
-	"ksim/internal/scenario/source"
 	"ksim/sim/api"
-	"ksim/sim/node/containerd"
 )
 
 // AnnotationError is a mistake in an annotation of the user's objects.
@@ -69,29 +66,13 @@ func (v *inventory) annotations(c *workloadCandidate, key string) []annotation {
 func (v *inventory) checkAnnotationKeys(c *workloadCandidate) error {
 	for _, obj := range v.annotatedObjects(c) {
 		for _, key := range slices.Sorted(maps.Keys(obj.annotations)) {
-			if intended := intendedAnnotationKey(key); intended != "" && intended != key {
+			if intended := scenario.IntendedAnnotationKey(key); intended != "" && intended != key {
 				problem := fmt.Sprintf("unknown annotation (did you mean %q?)", intended)
 				return v.annotationError(annotation{obj.name, key, obj.annotations[key]}, problem)
 			}
 		}
 	}
 	return nil
-}
-
-// intendedAnnotationKey returns the key of the quorum or needs annotation if the given key is that one, or has a mistake in either its
-// prefix or its name. Otherwise it returns "".
-func intendedAnnotationKey(key string) string {
-	const prefix = "ksim.dev/"
-	known := []string{scenario.QuorumAnnotation, scenario.NeedsAnnotation}
-	if strings.HasPrefix(key, prefix) {
-		return source.ClosestWord(key, known)
-	}
-	withRightPrefix := prefix + path.Base(key)
-	isAboutContainer := strings.HasPrefix(key, containerd.AnnotationPrefix)
-	if scenario.IsAnnotationForKsim(key) && !isAboutContainer && slices.Contains(known, withRightPrefix) {
-		return withRightPrefix
-	}
-	return ""
 }
 
 // misplacedAnnotations returns a notice for each quorum or needs annotation on an object where it has no effect: a Service, a PDB, a
@@ -161,9 +142,13 @@ func (v *inventory) annotationError(a annotation, problem string) error {
 // dump file that contains it, or "" if there is none.
 func (v *inventory) locationOf(a annotation) string {
 	for _, obj := range v.manifests {
-		if workloadName(obj.Kind, obj.Namespace, obj.Name) == a.object {
-			return fmt.Sprintf("%s:%d", obj.File, obj.Line)
+		if workloadName(obj.Kind, obj.Namespace, obj.Name) != a.object {
+			continue
 		}
+		if obj.Line == 0 {
+			return obj.File
+		}
+		return fmt.Sprintf("%s:%d", obj.File, obj.Line)
 	}
 	if v.dump == nil {
 		return ""

@@ -25,9 +25,9 @@ import (
 
 // WorkloadManifests returns the dump's workloads as manifests for another cluster, with their Services, PDBs, claims and classes. It leaves
 // out kube-system, which belongs to the cluster, and everything that ties an object to a machine or a volume. An object that ksim
-// synthesized is also left out if isDefinedElsewhere reports that the user's own manifests define it. workloadAnnotations are the keys
-// of annotations that describe a whole workload; they move from pods and custom resources, which are left out, to the controllers.
-func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool, workloadAnnotations ...string) ([]byte, error) {
+// synthesized is also left out if isDefinedElsewhere reports that the user's own manifests define it. describesWorkload selects
+// the annotations that move from pods and custom resources, which are left out, to their controllers.
+func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool, describesWorkload func(key string) bool) ([]byte, error) {
 	var documents [][]byte
 	operators := d.customOwners()
 	storage := newStorageAdapter(d)
@@ -40,7 +40,7 @@ func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool, workl
 			objects = append(objects, portableCopy(obj, storage))
 		}
 	}
-	inherited := d.annotationsOfOmittedParts(workloadAnnotations)
+	inherited := d.annotationsOfOmittedParts(describesWorkload)
 	for _, obj := range slices.Concat(storage.addedClasses, objects) {
 		name := objectName{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}
 		mergeAnnotations(obj, inherited[name])
@@ -214,9 +214,9 @@ func (d *Dump) customOwners() map[objectName][]metav1.OwnerReference {
 	return references
 }
 
-// annotationsOfOmittedParts maps each pod and controller to the annotations with the given keys that its custom resource has, or that its
+// annotationsOfOmittedParts maps each pod and controller to the selected annotations that its custom resource has, or that its
 // pods have without getting them from their template. Each key has all its distinct values.
-func (d *Dump) annotationsOfOmittedParts(keys []string) map[objectName]map[string][]string {
+func (d *Dump) annotationsOfOmittedParts(isSelected func(key string) bool) map[objectName]map[string][]string {
 	ofCustomResource := map[objectName]map[string]string{}
 	for _, obj := range d.CustomResources() {
 		ofCustomResource[objectName{obj.GetKind(), obj.GetNamespace(), obj.GetName()}] = obj.GetAnnotations()
@@ -236,11 +236,13 @@ func (d *Dump) annotationsOfOmittedParts(keys []string) map[objectName]map[strin
 			}
 		}
 		top := chain[len(chain)-1]
-		for _, key := range keys {
-			if value, has := ofCustomResource[objectName{top.Kind, pod.Namespace, top.Name}][key]; has {
+		for key, value := range ofCustomResource[objectName{top.Kind, pod.Namespace, top.Name}] { // any order: each key has its own list
+			if isSelected(key) {
 				add(key, value)
 			}
-			if value, has := pod.Annotations[key]; has && !isTerminated(pod) && metav1.GetControllerOfNoCopy(pod) != nil {
+		}
+		for key, value := range pod.Annotations { // any order: each key has its own list
+			if isSelected(key) && !isTerminated(pod) && metav1.GetControllerOfNoCopy(pod) != nil {
 				if template := d.templateOf(pod); template == nil || template.Annotations[key] != value {
 					add(key, value)
 				}

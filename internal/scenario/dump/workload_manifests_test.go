@@ -16,7 +16,7 @@ import (
 )
 
 func workloadManifestsOf(t *testing.T, d *Dump) string {
-	text, err := d.WorkloadManifests(func(api.Object) bool { return false })
+	text, err := d.WorkloadManifests(func(api.Object) bool { return false }, func(string) bool { return false })
 	require.NoError(t, err)
 	return string(text)
 }
@@ -91,7 +91,8 @@ func TestExportedWorkloadsKeepWhatTheyDependOn(t *testing.T) {
 	text, err := os.ReadFile("testdata/operator-and-file-servers.yaml")
 	require.NoError(t, err)
 	d := mustRead(t, string(text))
-	manifests, err := d.WorkloadManifests(func(api.Object) bool { return false }, "ksim.dev/quorum", "ksim.dev/needs")
+	describesWorkload := func(key string) bool { return strings.HasPrefix(key, "ksim.dev/") }
+	manifests, err := d.WorkloadManifests(func(api.Object) bool { return false }, describesWorkload)
 	require.NoError(t, err)
 	exported := mustRead(t, nodeReportingAt("a", "14:00"), string(manifests)).objectStore
 	queue := exported.find(api.StatefulSets, "default", "queue")

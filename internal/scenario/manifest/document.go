@@ -22,7 +22,7 @@ type Object struct {
 	APIVersion, Kind string
 	Namespace, Name  string // Namespace is empty if the manifest has none
 	File             string
-	Line             int    // the line in File at which the object begins
+	Line             int    // the line in File at which the object begins; 0 if ksim has generated the manifest
 	HelmSource       string // the template that Helm's "# Source:" comment names
 	JSON             []byte
 
@@ -32,12 +32,20 @@ type Object struct {
 	isClusterState bool
 }
 
-// Location returns the object's file and line, as in chart.yaml:12.
-func (o *Object) Location() string { return o.File + ":" + strconv.Itoa(o.Line) }
+// Location returns the object's file and line, as in chart.yaml:12, or only the file if there is no line.
+func (o *Object) Location() string {
+	if o.Line == 0 {
+		return o.File
+	}
+	return o.File + ":" + strconv.Itoa(o.Line)
+}
 
 // ParseWithPositions parses the object again, with the positions that error messages need. The positions are relative to text, the
 // object's YAML document, which begins after linesBefore lines of the file. root is nil if the positions are unknown.
 func (o *Object) ParseWithPositions() (root *source.Node, text string, linesBefore int) {
+	if o.Line == 0 {
+		return nil, "", 0
+	}
 	d := o.document
 	root = source.ParseManifest(d.text, &source.Problems{})
 	if root != nil && o.itemPath != "" {
