@@ -88,6 +88,12 @@ status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
 	return text
 }
 
+// withFirstPodFailing puts the first pod of a changeDump into CrashLoopBackOff.
+func withFirstPodFailing(dump string) string {
+	return strings.Replace(dump, `status: "True"}]`,
+		`status: "False"}], containerStatuses: [{name: c, restartCount: 9, state: {waiting: {reason: CrashLoopBackOff}}}]`, 1)
+}
+
 // handwrittenPods returns a pod on each of the nodes. They belong to an object named db, and have no field that is not required.
 func handwrittenPods(apiVersion, ownerKind string, nodes ...string) string {
 	text := ""
@@ -135,10 +141,16 @@ func TestChangeReportsOnlyWhatBecameWorse(t *testing.T) {
 		return "---\n{apiVersion: v1, kind: ResourceQuota, metadata: {name: q}, spec: {hard: {" + hard + "}}}\n"
 	}
 	const (
-		limitRange = "---\n{apiVersion: v1, kind: LimitRange, metadata: {name: l}, spec: {limits: [{type: Container, max: {cpu: 500m}}]}}\n"
-		restricted = "---\n{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {pod-security.kubernetes.io/enforce: restricted}}}\n"
-		briefLoss  = "--lose zone/a --for 1m"
+		limitRange  = "---\n{apiVersion: v1, kind: LimitRange, metadata: {name: l}, spec: {limits: [{type: Container, max: {cpu: 500m}}]}}\n"
+		restricted  = "---\n{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {pod-security.kubernetes.io/enforce: restricted}}}\n"
+		briefLoss   = "--lose zone/a --for 1m"
+		systemClass = "---\n{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: system-node-critical, resourceVersion: '1'}, " +
+			"value: 2000001000}\n"
+		onOtherNodes = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, " +
+			"labelSelector: {matchLabels: {app: web}}}],"
 	)
+	inOtherZones := strings.Replace(apart, "kubernetes.io/hostname", "topology.kubernetes.io/zone", 1)
+	withFailingPod := withFirstPodFailing(changeDump("web", "b1", "a1"))
 	running, refused := nodes+changeDump("web", "a1", "b1"), []string{"not-replaceable web change.yaml:2"}
 	for _, test := range []struct {
 		name, base, change string
@@ -164,6 +176,17 @@ func TestChangeReportsOnlyWhatBecameWorse(t *testing.T) {
 			change: changeDeployment("web", 1, tolerating(3600)), flags: "--lose zone/a", findings: []string{"longer-outage web change.yaml:2"}},
 		{name: "a quorum of two members", base: changeNodes("a1", "b1", "c1") + members + budget, flags: "--lose zone/a",
 			change: asStatefulSet(changeDeployment("db", 2, "")), findings: []string{"below-quorum db change.yaml:2"}},
+		{name: "a quorum of two members with a smaller PDB", flags: "--lose zone/a", findings: []string{"below-quorum db change.yaml:2"},
+			base:   changeNodes("a1", "b1", "c1") + members + changePDB("db", "db", "minAvailable: 2"),
+			change: asStatefulSet(changeDeployment("db", 2, "")) + changePDB("db", "db", "minAvailable: 1")},
+		{name: "a StatefulSet without its old anti-affinity", flags: "--lose zone/a", findings: []string{"no-ready-pod web change.yaml:2"},
+			base:   changeNodes("a1", "a2", "b1", "b2") + asStatefulSet(changeDeployment("web", 2, inOtherZones)),
+			change: asStatefulSet(changeDeployment("web", 2, onOtherNodes))},
+		{name: "a PDB that allows nothing, after a pod that was failing", base: nodes + withFailingPod + webBudget, flags: "--drain node/a1",
+			change: withNewImage(two) + changePDB("web", "web", "maxUnavailable: 0"), findings: []string{"blocked-drain web change.yaml:11"}},
+		{name: "a PriorityClass that the cluster lacks", base: running + systemClass, change: changeDeployment("web", 2, "priorityClassName: typo,"),
+			flags: briefLoss, findings: []string{"not-ready web change.yaml:2"}},
+		{name: "a PriorityClass that the dump may lack", base: running, change: changeDeployment("web", 2, "priorityClassName: high,"), flags: briefLoss},
 		{name: "a PDB that only reveals a quorum", base: nodes + members, change: budget, flags: "--lose zone/a"},
 		{name: "a PDB for the pods of an operator", base: nodes + handwrittenPods("example.com/v1", "Database", "a1", "b1"), change: budget,
 			flags: "--drain node/a1"},
@@ -216,6 +239,31 @@ func TestChangeWithoutNamespaceReachesTheWorkloadsOfTheDump(t *testing.T) {
 	out := runKsim(t, cli.ExitFailed, strings.Fields("whatif -f base.yaml --change change.yaml --drain node/a1 -o markdown")...)
 	assert.Contains(t, out, "makes shop/web block the drain")
 	assert.Contains(t, out, "No pod is selected by the PodDisruptionBudget shop/typo;")
+}
+
+func TestChangeNamesWhatItCannotJudge(t *testing.T) {
+	const (
+		autoscaler = "---\n{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, spec: {minReplicas: 2, " +
+			"maxReplicas: 4, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web}}}\n"
+		service = "---\n{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {selector: {app: %s}, ports: [{port: 80}]}}\n"
+		policy  = "---\n{apiVersion: kyverno.io/v1, kind: ClusterPolicy, metadata: {name: %s}, spec: {}}\n"
+	)
+	unchanged := fmt.Sprintf(service, "same", "web") + fmt.Sprintf(policy, "same")
+	writeChange(t, changeNodes("a1", "b1")+changeDeployment("web", 2, "")+autoscaler+fmt.Sprintf(service, "front", "web")+unchanged,
+		changeDeployment("web", 1, "")+fmt.Sprintf(service, "front", "wbe")+fmt.Sprintf(policy, "new")+unchanged)
+	out := runKsim(t, cli.ExitOK, strings.Fields("whatif -f base.yaml --change change.yaml --drain node/a1 -o markdown")...)
+	assert.Contains(t, out, "The HorizontalPodAutoscaler default/web is not in the change")
+	assert.Contains(t, out, "the Service default/front no longer selects")
+	assert.Regexp(t, `the change to clusterpolicy/\S*new is not evaluated`, out)
+}
+
+func TestChangeSaysWhatADumpCannotShow(t *testing.T) {
+	const scaler = "---\n{apiVersion: keda.sh/v1alpha1, kind: ScaledObject, metadata: {name: web}, spec: {minReplicaCount: 2}}\n"
+	writeChange(t, changeNodes("a1", "b1")+withFirstPodFailing(changeDump("web", "b1", "a1"))+changePDB("web", "web", "maxUnavailable: 1"),
+		changePDB("web", "web", "maxUnavailable: 0")+scaler)
+	out := runKsim(t, cli.ExitOK, strings.Fields("whatif -f base.yaml --change change.yaml --drain node/a1 -o markdown")...)
+	assert.Contains(t, out, "Drains are blocked by default/web with and without the change")
+	assert.NotContains(t, out, "is not evaluated", "the cluster may have this ScaledObject already")
 }
 
 func TestAnImprovementDoesNotContradictAFinding(t *testing.T) {

@@ -238,11 +238,30 @@ func exposuresIn(cases []whatif.Disruption, variants ...*clusterVariant) exposur
 // regressions returns the ways in which the changed cluster does worse than the unchanged one, judging by the simulations so far. Further
 // simulations may rule some of them out.
 func (c *checker) regressions() []regression {
-	all := regressions(exposuresIn(c.disruptions, c.variantsBeforeChange...), exposuresOf(c.comparedResults))
+	all := regressions(c.exposuresBeforeChange(), exposuresOf(c.comparedResults))
 	return filter(all, func(r regression) bool {
 		// If a workload could not be examined before the change, there is no earlier outage to compare with.
 		return r.rule == BlockedDrain || !c.wasNotExamined(r.workload)
 	})
+}
+
+// exposuresBeforeChange returns the outages and blocked drains that are not blamed on the change. It leaves out the drains that are blocked
+// only because of unready pods which a restart replaces. Such a block is temporary, and must not excuse a permanent one.
+func (c *checker) exposuresBeforeChange() exposures {
+	all := exposuresIn(c.disruptions, c.variantsBeforeChange...)
+	if len(c.variantsBeforeChange) < 2 {
+		return all
+	}
+	restarted := c.variantsBeforeChange[0]
+	afterRestart := exposuresIn(c.disruptions, restarted)
+	for key, e := range all { // any order: each entry is updated on its own
+		was, is := c.original.baseline.Find(key.workload), restarted.baseline.Find(key.workload)
+		if was != nil && is != nil && is.Wanted > was.Wanted {
+			e.blockedEvictions = afterRestart[key].blockedEvictions
+			all[key] = e
+		}
+	}
+	return all
 }
 
 // wasNotExamined reports whether a workload existed before the change, but could not be examined.

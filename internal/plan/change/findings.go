@@ -7,11 +7,15 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
+	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/runner"
 )
 
@@ -51,7 +55,9 @@ func (c *checker) result(found []regression) *Result {
 	}
 	if c.hasOriginalCluster() {
 		r.Notes = slices.Concat(r.Notes, c.improvementNote(), c.scaledToZeroNote(), c.notComparedNote(), c.unusedPDBNote(),
-			c.stillNotReplaceableNote(), c.fullQuotaNote(), c.recreateNote(), c.leftOutNote())
+			c.maskedBudgetNote(found),
+			c.stillNotReplaceableNote(), c.fullQuotaNote(), c.recreateNote(), c.disconnectedServiceNote(), c.leftOutNote(),
+			c.leftOutAutoscalerNote())
 	} else {
 		r.Notes = append(r.Notes, c.apiOutageNote()...)
 	}
@@ -62,6 +68,7 @@ func (c *checker) result(found []regression) *Result {
 	for _, notice := range c.report.Unmodeled {
 		r.Unmodeled = append(r.Unmodeled, notice.String())
 	}
+	r.Unmodeled = append(r.Unmodeled, c.unevaluatedChangeNotice()...)
 	return r
 }
 
@@ -339,6 +346,23 @@ func (c *checker) notComparedNote() []string {
 	return noteListingNames("The outages of %s are not findings, because there is nothing to compare them with from before the change.", names)
 }
 
+// maskedBudgetNote names the workloads with a changed PodDisruptionBudget whose blocked drains are no finding, because their unready pods
+// block drains without the change, too.
+func (c *checker) maskedBudgetNote(found []regression) []string {
+	var names []string
+	after := exposuresOf(c.comparedResults)
+	for _, key := range after.sortedKeys() {
+		before := c.workloadBefore(key.workload)
+		hadUnreadyPods := before != nil && before.Wanted < before.Replicas || c.wasNotExamined(key.workload)
+		isFinding := slices.ContainsFunc(found, func(r regression) bool { return r.exposureKey == key && r.rule == BlockedDrain })
+		if len(after[key].blockedEvictions) > 0 && hadUnreadyPods && !isFinding && c.manifests.changedPDB(key.workload) != nil {
+			names = appendMissing(names, c.report.DisplayName(key.workload))
+		}
+	}
+	return noteListingNames("Drains are blocked by %s with and without the change, but some pods are not ready in the dump. Check the new "+
+		"PodDisruptionBudget again when they are, or on the manifests alone.", names)
+}
+
 // stillNotReplaceableNote names the workloads whose replacement pods the API server refuses both with and without the change.
 func (c *checker) stillNotReplaceableNote() []string {
 	var names []string
@@ -390,16 +414,69 @@ func (c *checker) recreateNote() []string {
 		"That is not a finding.", names)
 }
 
-// leftOutNote names the workloads and PodDisruptionBudgets that are in the old manifests but not in the change. A pull request may have
-// deleted them, but the check keeps them.
-func (c *checker) leftOutNote() []string {
+// disconnectedServiceNote names the Services in the manifests that select the pods of a workload before the change, and of none after it.
+func (c *checker) disconnectedServiceNote() []string {
 	var names []string
 	for _, m := range c.manifests.all {
-		if !m.InProposedChange && (podTemplate(m.Object) != nil || m.Kind == "PodDisruptionBudget") {
-			names = append(names, m.name)
+		if c.manifests.disconnectsService(m) {
+			names = append(names, whatif.ShortName(m.name))
 		}
 	}
-	return noteListingNames("Like kubectl apply, the check deletes nothing, so what the change leaves out stays as it is: %s.", names)
+	return noteListingNames("With this change, the Service %s no longer selects the pods of any workload; check its selector and their labels.", names)
+}
+
+// leftOutNote names the objects that are in the old manifests but not in the change, workloads and PodDisruptionBudgets first. A pull
+// request may have deleted them, but the check keeps them.
+func (c *checker) leftOutNote() []string {
+	var names, others []string
+	for _, m := range c.manifests.all {
+		switch {
+		case m.InProposedChange:
+		case podTemplate(m.Object) != nil || m.Kind == "PodDisruptionBudget":
+			names = append(names, m.name)
+		default:
+			others = append(others, strings.Replace(m.name, "//", "/", 1))
+		}
+	}
+	return noteListingNames("Like kubectl apply, the check deletes nothing, so what the change leaves out stays as it is: %s.", append(names, others...))
+}
+
+// leftOutAutoscalerNote names the HorizontalPodAutoscalers of the old manifests that the change leaves out although it contains their
+// workload. That is how a chart turns off autoscaling.
+func (c *checker) leftOutAutoscalerNote() []string {
+	var names []string
+	for _, m := range c.manifests.all {
+		autoscaler, isAutoscaler := m.Object.(*autoscalingv2.HorizontalPodAutoscaler)
+		if !isAutoscaler || m.InProposedChange {
+			continue
+		}
+		target := autoscaler.Spec.ScaleTargetRef
+		if workload := c.manifests.definitionOf(objectName(target.Kind, m.Namespace, target.Name)); workload != nil && workload.InProposedChange {
+			names = append(names, whatif.ShortName(m.name))
+		}
+	}
+	return noteListingNames("The HorizontalPodAutoscaler %s is not in the change, but still overrides its workload's replicas here. "+
+		"If it is to be deleted, examine the new manifests alone.", names)
+}
+
+// unevaluatedChangeNotice names the custom resources that the change creates or alters, and that would scale, evict or refuse pods.
+// Dumps usually lack custom resources, so one counts as new only if there are old manifests to compare with.
+func (c *checker) unevaluatedChangeNotice() []string {
+	hasOldManifests := c.hasOriginalCluster() && len(c.original.cluster.Copy.Objects()) > 0
+	var names []string
+	for _, m := range c.manifests.all {
+		custom, isCustom := m.Object.(*unstructured.Unstructured)
+		if isCustom && m.changed && (m.Previous != nil || hasOldManifests) && affectsPods(custom.GroupVersionKind().GroupKind()) {
+			names = append(names, strings.Replace(m.name, "//", "/", 1))
+		}
+	}
+	return noteListingNames("the change to %s is not evaluated, because no autoscaler or policy engine acts on custom resources here", names)
+}
+
+// affectsPods reports whether a kind of custom resource belongs to a well-known autoscaler or policy engine.
+func affectsPods(kind schema.GroupKind) bool {
+	isPolicy := strings.HasSuffix(kind.Group, "kyverno.io") || strings.HasSuffix(kind.Group, ".gatekeeper.sh") || kind.Group == "policies.kubewarden.io"
+	return isPolicy || dump.AutomationOfKind(kind) != ""
 }
 
 // noteListingNames returns one sentence, made by substituting a list of the names for the %s in format. It returns nil if there are no names.

@@ -182,6 +182,40 @@ func (all *manifests) isPDBOf(m *manifest, workload string) bool {
 	return api.SelectorMatches(pdb.Spec.Selector, podLabels)
 }
 
+// disconnectsService reports whether an object is a Service that selects the pods of a workload before the change, and of none after it.
+func (all *manifests) disconnectsService(m *manifest) bool {
+	service, isService := m.Object.(*corev1.Service)
+	if !isService || len(service.Spec.Selector) == 0 {
+		return false
+	}
+	old := service
+	if m.InProposedChange {
+		old, _ = m.Previous.(*corev1.Service)
+	}
+	if old == nil || len(old.Spec.Selector) == 0 {
+		return false
+	}
+	// Controllers add these labels to pods, so no template has them.
+	selector := maps.Clone(service.Spec.Selector)
+	for _, key := range []string{appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel, appsv1.StatefulSetRevisionLabel, appsv1.DefaultDeploymentUniqueLabelKey} {
+		delete(selector, key)
+	}
+	wasConnected := false
+	for workload, podLabels := range all.podLabels { // any order: the result is the same
+		if strings.Split(workload, "/")[1] != m.Namespace {
+			continue
+		}
+		if labels.SelectorFromSet(selector).Matches(podLabels) {
+			return false
+		}
+		if changed := all.changedObject(workload); changed != nil && podTemplate(changed.Previous) != nil {
+			podLabels = podTemplate(changed.Previous).Labels
+		}
+		wasConnected = wasConnected || labels.SelectorFromSet(old.Spec.Selector).Matches(podLabels)
+	}
+	return wasConnected
+}
+
 // changesWorkloadOrPDB reports whether the change creates or alters a workload or one of its PodDisruptionBudgets.
 func (all *manifests) changesWorkloadOrPDB(workload string) bool {
 	return all.changedObject(workload) != nil || all.changedPDB(workload) != nil

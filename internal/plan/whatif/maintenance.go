@@ -390,7 +390,7 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 	for _, workload := range workloads {
 		controller := controllerNamed(state, workload)
 		canAddPod := hasKind(workload, "deployment", "statefulset") && controller != nil && !sharesSingleNodeClaim(state, controller)
-		canScale := canAddPod && !slices.Contains(scalingIsUseless, workload)
+		canScale := canAddPod && !slices.Contains(scalingIsUseless, workload) && !m.isQuorumOfOne(workload)
 		kept, replicas := podsKeptDuringRestart(controller)
 		canRestart := canAddPod && strategy != strategyScaleUpOnly && kept >= m.podsNeededBy(workload)
 		// Cap the PDB's minimum at replicas, because the PDB may also count the pods of other workloads.
@@ -420,6 +420,12 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 		p.First = slices.Insert(p.First, 0, "kubectl cordon "+strings.Join(blockedNodes, " "))
 	}
 	return scaledUp
+}
+
+// isQuorumOfOne reports whether a workload needs a quorum and has a single member. With a second member, it would need both for a majority.
+func (m *maintenancePlanner) isQuorumOfOne(workload string) bool {
+	w := m.baseline.Find(workload)
+	return w != nil && w.Quorum > 0 && w.Replicas == 1
 }
 
 // podsNeededBy returns the number of ready pods below which a workload is down.

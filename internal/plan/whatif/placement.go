@@ -63,9 +63,9 @@ type untriedPlacement struct {
 	workload            string
 	// placesDependency is set if placeOnFailingNodes names what the workload depends on, and not its own controller.
 	placesDependency bool
-	// omitsSomeControllers is set if the workload also has controllers that are not in placeOnFailingNodes. Their pods may avoid the failing
-	// nodes in the rerun, so the rerun may show less harm than the first run.
-	omitsSomeControllers bool
+	// omitsSomePods is set if the workload also has pods that placeOnFailingNodes does not cover. They may avoid the failing nodes in the
+	// rerun, so the rerun may show less harm than the first run.
+	omitsSomePods bool
 	// isAffinityAlternative is set if this placement may bring more of the workload's pods to the failing nodes through pod affinity. Such a
 	// placement cannot share a simulation with others.
 	isAffinityAlternative bool
@@ -84,9 +84,24 @@ func (t *Tracker) findCrowdedOutControllers() []untriedPlacement {
 		if w == nil || pod.DeletionTimestamp != nil || !placement.IsCrowdedOut(pod) {
 			continue
 		}
-		controller := untriedPlacement{placeOnFailingNodes: scheduler.ControllerName(pod), workload: w.Name, omitsSomeControllers: len(w.Parts) > 1}
+		controller := untriedPlacement{placeOnFailingNodes: scheduler.ControllerName(pod), workload: w.Name, omitsSomePods: len(w.Parts) > 1}
 		if !slices.Contains(found, controller) {
 			found = append(found, controller)
+		}
+	}
+	return found
+}
+
+// untriedUpdatePlacements finds the StatefulSets whose pods may be apart only because the anti-affinity of their old revision still
+// applied during the rolling update.
+func (t *Tracker) untriedUpdatePlacements() []untriedPlacement {
+	if t.run.WorstPlacement == nil {
+		return nil
+	}
+	var found []untriedPlacement
+	for _, pod := range t.run.WorstPlacement.PodsRepelledByOldRevision() {
+		if w := t.byController[t.controllerOf(pod)]; w != nil {
+			found = append(found, untriedPlacement{placeOnFailingNodes: nameOfObject(pod), workload: w.Name, omitsSomePods: true})
 		}
 	}
 	return found
@@ -203,7 +218,7 @@ func (r *DisruptionResult) merge(rerun *DisruptionResult, placements []untriedPl
 	var concerned, placedThemselves []string
 	for _, placement := range placements {
 		concerned = appendMissing(concerned, placement.workload)
-		isMilder := placement.omitsSomeControllers && rerun.podsAffected(placement.workload) < r.podsAffected(placement.workload)
+		isMilder := placement.omitsSomePods && rerun.podsAffected(placement.workload) < r.podsAffected(placement.workload)
 		if !placement.placesDependency && !isMilder {
 			placedThemselves = appendMissing(placedThemselves, placement.workload)
 		}

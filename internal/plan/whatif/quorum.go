@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -56,35 +57,48 @@ func parseQuorum(value string, replicas int) (quorum int, valid bool) {
 // quorum-based applications ("Specifying a Disruption Budget for your Application"): maxUnavailable 1, or minAvailable set to the
 // quorum. Stateless Deployments often have maxUnavailable 1 as well, so for them only the second form counts.
 //
-// A StatefulSet does not lose its need for a majority when a change scales it down to two, so it is judged by its previous size.
+// A change does not take away a StatefulSet's need for a majority, so its previous size and its previous budgets count, too.
 func (v *inventory) inferQuorum(c *workloadCandidate) {
-	removed := 0
-	if c.Replicas == minQuorumMembers-1 {
-		removed = max(0, v.statefulSetReplicasBeforeChange(c)-c.Replicas)
-	}
-	members := c.Replicas + removed
-	if members < minQuorumMembers || hasKind(c.Name, "daemonset") {
+	if c.Replicas < minQuorumMembers-1 || hasKind(c.Name, "daemonset") {
 		return
 	}
-	majority := majorityOf(members)
-	first := c.parts[0].name
-	stateless := hasKind(first, "replicaset", "replicationcontroller") || hasKind(first, "deployment") && len(c.parts) == 1
+	previousSize := cmp.Or(v.statefulSetReplicasBeforeChange(c), c.Replicas)
+	members := c.Replicas
+	if members < minQuorumMembers {
+		members = previousSize
+	}
 	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](v.clusterState, api.PodDisruptionBudgets) {
-		if !c.isCoveredBy(budget) {
-			continue
-		}
-		covered := v.replicasCoveredBy(budget) + removed
-		suggestsQuorum := members-disruptionsAllowed(budget, covered) >= majority
-		if stateless {
-			least := budget.Spec.MinAvailable
-			suggestsQuorum = covered == c.Replicas && least != nil && *least == intstr.FromInt(majority)
-		}
-		if suggestsQuorum {
+		if v.suggestsQuorum(budget, c, members) || hasKind(c.Name, "statefulset") && v.suggestsQuorum(v.budgetBeforeChange(budget), c, previousSize) {
 			c.Quorum = majorityOf(c.Replicas)
 			c.QuorumIsInferred = true
 			return
 		}
 	}
+}
+
+// suggestsQuorum reports whether a PodDisruptionBudget protects the majority of a workload, if that had the given number of replicas.
+func (v *inventory) suggestsQuorum(budget *policyv1.PodDisruptionBudget, c *workloadCandidate, members int) bool {
+	if members < minQuorumMembers || budget == nil || !c.isCoveredBy(budget) {
+		return false
+	}
+	covered := v.replicasCoveredBy(budget) + members - c.Replicas
+	first := c.parts[0].name
+	if isStateless := hasKind(first, "replicaset", "replicationcontroller") || hasKind(first, "deployment") && len(c.parts) == 1; isStateless {
+		least := budget.Spec.MinAvailable
+		return covered == c.Replicas && least != nil && *least == intstr.FromInt(majorityOf(members))
+	}
+	return members-disruptionsAllowed(budget, covered) >= majorityOf(members)
+}
+
+// budgetBeforeChange returns the version of a PodDisruptionBudget from before the proposed change, or nil if the change creates it.
+func (v *inventory) budgetBeforeChange(budget *policyv1.PodDisruptionBudget) *policyv1.PodDisruptionBudget {
+	for _, obj := range v.manifests {
+		if obj.InProposedChange && obj.Kind == "PodDisruptionBudget" && obj.Namespace == budget.Namespace && obj.Name == budget.Name {
+			previous, _ := obj.Previous.(*policyv1.PodDisruptionBudget)
+			return previous
+		}
+	}
+	return budget
 }
 
 // statefulSetReplicasBeforeChange returns the replica count that a StatefulSet had before the manifests were applied. It returns 0 if

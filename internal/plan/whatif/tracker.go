@@ -98,7 +98,8 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 		w.expectedPods = w.wantedAtStart
 		w.minReadyPods = w.wantedAtStart
 	}
-	t.untriedPlacements = slices.Concat(t.findCrowdedOutControllers(), t.untriedDependencyPlacements(), t.findAffinityAlternatives())
+	t.untriedPlacements = slices.Concat(t.findCrowdedOutControllers(), t.untriedUpdatePlacements(), t.untriedDependencyPlacements(),
+		t.findAffinityAlternatives())
 	t.updateStates()
 	if cluster := r.Scenario.Spec; cluster.LoadBalancer == nil {
 		t.controlPlane.endpointMachine = cluster.FirstControlPlane()

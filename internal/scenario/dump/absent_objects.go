@@ -25,9 +25,9 @@ func (d *Dump) filesContain(resource *api.Resource, namespace, name string) bool
 	return found
 }
 
-// isAbsentFromCluster reports whether an object is missing from the real cluster, not just from the dump. A heuristic: the dump is assumed
+// IsAbsentFromCluster reports whether an object is missing from the real cluster, not just from the dump. A heuristic: the dump is assumed
 // to have all objects of a kind if it has the one that Kubernetes always creates, such as the "default" ServiceAccount.
-func (d *Dump) isAbsentFromCluster(resource *api.Resource, namespace, name string) bool {
+func (d *Dump) IsAbsentFromCluster(resource *api.Resource, namespace, name string) bool {
 	wasListed := false
 	switch resource {
 	case api.PriorityClasses:
@@ -49,7 +49,7 @@ func isLivePod(pod *corev1.Pod) bool {
 
 // mustNotSynthesize reports whether a pod's ServiceAccount or PriorityClass must not be synthesized, because the real cluster lacks it too.
 func (d *Dump) mustNotSynthesize(pod *corev1.Pod, resource *api.Resource, key api.Key, notes *caveatSet) bool {
-	if !d.isAbsentFromCluster(resource, key.Namespace, key.Name) {
+	if !d.IsAbsentFromCluster(resource, key.Namespace, key.Name) {
 		return false
 	}
 	if isLivePod(pod) {
@@ -68,7 +68,7 @@ type absentSource struct {
 
 // noteAbsentSource records a ConfigMap or Secret that a pod refers to, if it is an absentSource.
 func (d *Dump) noteAbsentSource(pod *corev1.Pod, resource *api.Resource, name string, optional *bool) {
-	if isLivePod(pod) && !ptr.Deref(optional, false) && d.isAbsentFromCluster(resource, pod.Namespace, name) {
+	if isLivePod(pod) && !ptr.Deref(optional, false) && d.IsAbsentFromCluster(resource, pod.Namespace, name) {
 		d.absentSources = append(d.absentSources, absentSource{resource, api.Key{Namespace: pod.Namespace, Name: name}})
 	}
 }
@@ -198,9 +198,9 @@ func (d *Dump) filesExplainRefusal(controller api.Object, message string) bool {
 	case strings.Contains(message, "violates PodSecurity"):
 		return d.enforcesPodSecurity(namespace)
 	case strings.Contains(message, "error looking up service account"):
-		return d.isAbsentFromCluster(api.ServiceAccounts, namespace, pod.ServiceAccountName)
+		return d.IsAbsentFromCluster(api.ServiceAccounts, namespace, pod.ServiceAccountName)
 	case strings.Contains(message, "no PriorityClass with name"):
-		return d.isAbsentFromCluster(api.PriorityClasses, "", pod.PriorityClassName)
+		return d.IsAbsentFromCluster(api.PriorityClasses, "", pod.PriorityClassName)
 	}
 	return false
 }

@@ -100,11 +100,11 @@ func (s *prerequisiteSynthesizer) ensureNamespace(name string) {
 }
 
 func (s *prerequisiteSynthesizer) ensureClassesAndAccount(namespace string, pod *corev1.PodSpec) {
-	if name := pod.ServiceAccountName; name != "" && name != "default" {
+	if name := pod.ServiceAccountName; name != "" && name != "default" && !s.staysMissing(api.ServiceAccounts, namespace, name) {
 		s.ensure(&corev1.ServiceAccount{Namespace: namespace, Name: name},
 			"ServiceAccounts that the files lack are made up: %s")
 	}
-	if name := pod.PriorityClassName; name != "" && !strings.HasPrefix(name, "system-") {
+	if name := pod.PriorityClassName; name != "" && !strings.HasPrefix(name, "system-") && !s.staysMissing(api.PriorityClasses, "", name) {
 		s.ensure(&schedulingv1.PriorityClass{Name: name, Value: ptr.Deref(pod.Priority, 0)},
 			"PriorityClasses that the files lack are made up, and preempt nothing: %s")
 	}
@@ -112,6 +112,17 @@ func (s *prerequisiteSynthesizer) ensureClassesAndAccount(namespace string, pod 
 		s.ensure(&nodev1.RuntimeClass{Name: name, Handler: "runc"},
 			"RuntimeClasses that the files lack are made up, and run on every node: %s")
 	}
+}
+
+// staysMissing reports whether an object is in none of the manifests, and the dump shows that the real cluster lacks it too. If so, it adds
+// a note.
+func (s *prerequisiteSynthesizer) staysMissing(kind *api.Resource, namespace, name string) bool {
+	if s.dump == nil || s.find(kind, namespace, name) != nil || !s.dump.IsAbsentFromCluster(kind, namespace, name) {
+		return false
+	}
+	s.notes.add("the dump has every "+kind.GVK.Kind+", so new pods that name a missing one (%s) are refused until it is created",
+		api.Key{Namespace: namespace, Name: name}.String())
+	return true
 }
 
 // ensureEnvSources synthesizes any missing ConfigMaps and Secrets that a pod's environment variables refer to.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -24,7 +25,8 @@ import (
 //
 // If other new pods have taken the room that a pod needed, IsCrowdedOut reports it. Another run, which passes the pod's controller to
 // NewWorstPlacement, then gives it that room. A single pod of a StatefulSet can be passed instead, in which case the set's other pods avoid
-// the failing nodes. With pod affinity, the worst case also depends on other workloads; see AffinityAlternatives.
+// the failing nodes until a rolling update has replaced that pod. With pod affinity, the worst case also depends on other workloads; see
+// AffinityAlternatives.
 type WorstPlacement struct {
 	// IsForDrain is set if the failing nodes will be drained instead of lost.
 	IsForDrain bool
@@ -142,7 +144,56 @@ func qualifiedPodName(pod *corev1.Pod) string { return "pod/" + pod.Namespace + 
 // appliesTo reports whether a pod should be placed on a failing node if possible.
 func (w *WorstPlacement) appliesTo(pod *corev1.Pod) bool {
 	return len(w.targetWorkloads) == 0 || slices.Contains(w.targetWorkloads, ControllerName(pod)) ||
-		slices.Contains(w.targetWorkloads, qualifiedPodName(pod))
+		slices.Contains(w.targetWorkloads, qualifiedPodName(pod)) || w.hasReplacedTargetPod(ControllerName(pod))
+}
+
+// hasReplacedTargetPod reports whether a pod of the StatefulSet is listed by name in w.targetWorkloads, and has been scheduled for the
+// second time. The pods that a rolling update replaces after it cannot take its place.
+func (w *WorstPlacement) hasReplacedTargetPod(controller string) bool {
+	if !w.targetsPodOfStatefulSet(controller) {
+		return false
+	}
+	_, replacement := w.firstReplacedPod(controller)
+	return replacement != nil && slices.Contains(w.targetWorkloads, qualifiedPodName(replacement.info.Pod))
+}
+
+// firstReplacedPod returns the two versions of the pod with which a rolling update of a StatefulSet has begun. Both are nil unless a pod
+// has been scheduled twice under the worst placement.
+func (w *WorstPlacement) firstReplacedPod(controller string) (old, replacement *trackedPod) {
+	byName := map[string]*trackedPod{}
+	for _, p := range w.trackedPods {
+		if p.controller != controller {
+			continue
+		}
+		if old := byName[p.info.Pod.Name]; old != nil {
+			return old, p
+		}
+		byName[p.info.Pod.Name] = p
+	}
+	return nil, nil
+}
+
+// PodsRepelledByOldRevision returns the pods with which rolling updates of StatefulSets have begun, if the update changes the set's pod
+// anti-affinity, and an old pod on a failing node may have kept the new one away. If such a pod is passed to NewWorstPlacement, it is on the
+// failing nodes from the start, and the others can follow it there.
+func (w *WorstPlacement) PodsRepelledByOldRevision() []*corev1.Pod {
+	var sets []string
+	for _, p := range w.trackedPods {
+		affinity := p.info.Pod.Spec.Affinity
+		repels := w.failingNodes[p.node] && affinity != nil && affinity.PodAntiAffinity != nil
+		if repels && strings.HasPrefix(p.controller, "statefulset/") && !slices.Contains(sets, p.controller) {
+			sets = append(sets, p.controller)
+		}
+	}
+	var pods []*corev1.Pod
+	for _, set := range sets {
+		old, replacement := w.firstReplacedPod(set)
+		if old != nil && !w.failingNodes[replacement.node] &&
+			!equality.Semantic.DeepEqual(old.info.Pod.Spec.Affinity, replacement.info.Pod.Spec.Affinity) {
+			pods = append(pods, replacement.info.Pod)
+		}
+	}
+	return pods
 }
 
 // targetsPodOfStatefulSet reports whether the controller is a StatefulSet, and one of its pods is listed by name in w.targetWorkloads.
