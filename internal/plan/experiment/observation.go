@@ -24,6 +24,7 @@ type Observation struct {
 	samplesByProbe map[string][]probeSample  // keyed by probe name
 	machineAliases map[string]string         // maps real machine names to the names used in the timeline
 	abortedAt      time.Time                 // when the experiment script was aborted; zero if it was not
+	watchErrors    []string                  // the messages with which watches of events have ended
 	hasEvents      bool                      // true if an events file was read, even one with an empty list
 }
 
@@ -141,6 +142,10 @@ func (o *Observation) addEventDocument(d *eventDocument) error {
 		}
 		return nil
 	}
+	if d.Kind == "Status" { // kubectl prints this among the Events when its watch fails.
+		o.watchErrors = append(o.watchErrors, d.Message)
+		return nil
+	}
 	about := cmp.Or(d.InvolvedObject, d.Regarding)
 	if about.Name == "" || d.Kind != "" && d.Kind != "Event" {
 		return fmt.Errorf("this %s is not an Event", cmp.Or(d.Kind, "object"))
@@ -174,15 +179,32 @@ func (o *Observation) mergeEvent(name string, s eventSeries) {
 	}
 }
 
-// recordStep records when a step was performed. If the step is recorded several times, the earliest time is kept.
-func (o *Observation) recordStep(id string, m performedStep) {
+// maxLogDelay is how much later than a step its line in a log may be written. A heuristic: the script logs the start of a machine only when
+// ssh works, and people who write a log by hand are late, too.
+const maxLogDelay = time.Minute
+
+// maxFaultLogSpread is how far apart the lines about one fault may be. A heuristic: the machines that it starts boot within this time.
+const maxFaultLogSpread = 10 * time.Minute
+
+// recordStep records when a step was performed. If the step is recorded several times, as for each machine that it starts, the earliest
+// time is kept. It returns an error if the records are so far apart that they must belong to different runs.
+func (o *Observation) recordStep(id string, m performedStep) error {
 	if known := o.stepRecords[id]; known != nil {
+		limit := maxLogDelay
+		if strings.HasPrefix(id, "fault ") {
+			limit = maxFaultLogSpread
+		}
+		if m.at.Sub(known.at).Abs() > limit {
+			return fmt.Errorf("%s already has the step %q, at %s; want the log of a single run", known.sourceFile, id,
+				known.at.UTC().Format(time.RFC3339))
+		}
 		m.machines = append(m.machines, known.machines...)
 		if known.at.Before(m.at) {
 			m.at, m.sourceFile = known.at, known.sourceFile
 		}
 	}
 	o.stepRecords[id] = &m
+	return nil
 }
 
 // ParseTime parses a Unix timestamp in seconds, such as 1773478920.25, or an RFC 3339 time, such as
@@ -227,7 +249,7 @@ func (o *Observation) readLine(file string, words []string) error {
 	case n == 4 && words[1] == "machine":
 		o.machineAliases[words[3]] = words[2]
 	case n >= 3 && (words[1] == "fault" || words[1] == "step") && isNumber(words[2]):
-		o.recordStep(words[1]+" "+words[2], performedStep{at, words[3:], file})
+		return o.recordStep(words[1]+" "+words[2], performedStep{at, words[3:], file})
 	default:
 		return fmt.Errorf("%q; want a time and then one of: probe NAME ok|failed SECONDS, fault N [HOST...], step N, "+
 			"machine NAME HOST, aborted", strings.Join(words, " "))
@@ -348,6 +370,11 @@ func (o *Observation) probeMetrics(probe string, zero, from, to time.Time) map[s
 		figures[metricP50Increase], figures[metricP90Increase] = max(percentile(during, 50)-usual, 0), max(percentile(during, 90)-usual, 0)
 	}
 	return figures
+}
+
+// hasRequestsBetween reports whether a probe sent any request between two times.
+func (o *Observation) hasRequestsBetween(probe string, from, to time.Time) bool {
+	return slices.ContainsFunc(o.samplesByProbe[probe], func(s probeSample) bool { return !s.sent.Before(from) && s.sent.Before(to) })
 }
 
 // probeLogEnd returns when a probe's last request ended, and whether that request failed.

@@ -100,6 +100,9 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 	if err := checkMachineAliases(hints.MachineAliases); err != nil {
 		return nil, err
 	}
+	if err := checkFirstStepIsFirst(t, o); err != nil && hints.Start.IsZero() {
+		return nil, err
+	}
 	c, err := findTimeZero(t, o, hints)
 	if err != nil {
 		return nil, err
@@ -120,6 +123,10 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 	if empty && o.hasEvents {
 		c.Notes = append(c.Notes, "The files have none of the events that a timeline can name. Check that they were "+
 			"collected from all namespaces, and within an hour: the API server deletes older events.")
+	}
+	if len(o.watchErrors) > 0 {
+		appendUnique(&c.Notes, "A watch of events ended with an error (%s). Nothing is missing if the events were listed again afterward, "+
+			"as the experiment script does.", o.watchErrors[0])
 	}
 	if !empty {
 		c.noteIfAllEventsAreOutside(hints.Until != nil)
@@ -159,6 +166,21 @@ func (c *timelineComparison) checkNotAborted() error {
 	}
 	return fmt.Errorf("the log says that the experiment was aborted; run it again, or compare its beginning with --until %s",
 		scenario.FormatDuration(observed))
+}
+
+// checkFirstStepIsFirst returns an error if the logs have a step long before the timeline's first one.
+func checkFirstStepIsFirst(t *Timeline, o *Observation) error {
+	if len(t.Steps) == 0 || o.stepRecords[t.Steps[0].ID] == nil {
+		return nil
+	}
+	first := t.Steps[0].ID
+	for _, s := range t.Steps[1:] {
+		if logged := o.stepRecords[s.ID]; logged != nil && o.stepRecords[first].at.Sub(logged.at) > maxLogDelay {
+			return fmt.Errorf("%s has the step %q at %s, which is before %q; want the log of a single run, with the timeline's order of steps",
+				logged.sourceFile, s.ID, logged.at.UTC().Format(time.RFC3339), first)
+		}
+	}
+	return nil
 }
 
 // checkMachineAliases returns an error if two real nodes are mapped to the same machine of the timeline. Several nodes may be mapped to
@@ -494,6 +516,10 @@ func (c *timelineComparison) checkEntry(step int, e *TimelineEntry, truncated bo
 		} else if e.Event == reasonNodeNotReady && cause != nil && cause.Event == reasonNodeNotReady {
 			row.Reason = "no pod of this workload ran on the node"
 		}
+	case cause != nil && !known && c.stepTimes[step].at.Sub(at) > c.stepTimes[step].uncertainty+maxLogDelay:
+		row.Verdict = verdictEarly
+		row.Failed = true
+		row.Reason = "it happened " + scenario.FormatDuration(c.stepTimes[step].at.Sub(at).Round(time.Second)) + " before its step"
 	case cause != nil && !known:
 		row.Reason = "it happened, but the event that it is counted from did not"
 	case e == c.timeZeroEntry:
@@ -563,6 +589,8 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 		row.Reason = "no log has probe requests after the step"
 	case !measured && len(c.observed.latenciesBefore(e.Probe, c.stepTimes[0].at)) == 0:
 		row.Reason = "no log has a successful request before the first step to compare with"
+	case !measured && !c.observed.hasRequestsBetween(e.Probe, p.at, to):
+		row.Reason = "no log has probe requests in the time that is measured"
 	case !measured:
 		row.Verdict = verdictMissing
 		row.Failed = !e.Optional
@@ -577,7 +605,7 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 		if row.needsLongerLog(p.at, logEnd, to, c.Steps[step].ProbeWindow != nil) || endsWithFailure && row.changesIfOutageLasts(to.Sub(logEnd)) {
 			row.Verdict, row.Failed = VerdictNotChecked, false
 			row.Reason = "the log of the probe ends too early"
-		} else if coverage := c.observed.coverageOf(e.Probe, p.at, to); row.dependsOnGaps(coverage) {
+		} else if coverage := c.observed.coverageOf(e.Probe, p.at, to); row.dependsOnGaps(coverage, to.Sub(p.at)) {
 			row.Verdict, row.Failed = VerdictNotChecked, false
 			row.Reason = "the log of the probe has no requests for " + scenario.FormatDuration(coverage.unobserved.Round(time.Second))
 		}
@@ -601,9 +629,13 @@ func (r *ReportRow) changesIfOutageLasts(unobserved time.Duration) bool {
 	return worst.Verdict != r.Verdict
 }
 
-// dependsOnGaps reports whether the row's verdict could depend on what happened in the gaps of the probe's log.
-func (r *ReportRow) dependsOnGaps(coverage logCoverage) bool {
-	if !r.measuresOutage() || runner.Seconds(coverage.unobserved) <= *r.Tolerance {
+// dependsOnGaps reports whether the row's verdict could depend on what happened in the gaps of the probe's log. window is the length
+// of the measurement.
+func (r *ReportRow) dependsOnGaps(coverage logCoverage, window time.Duration) bool {
+	if !r.measuresOutage() {
+		return coverage.unobserved > window/2 // as in needsLongerLog
+	}
+	if runner.Seconds(coverage.unobserved) <= *r.Tolerance {
 		return false
 	}
 	// A gap can hide a later failure, and it looks like an outage. Only a value that is too high without the gaps is certain.

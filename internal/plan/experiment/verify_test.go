@@ -363,3 +363,60 @@ func TestALoggedFaultThatTheTimelineLacksIsNoted(t *testing.T) {
 	report := mustVerify(t, handwrittenTimeline, VerifyOptions{}, "100 fault 1\n200 fault 2\n"+probeLog("web", "ok", 90, 300))
 	assert.Contains(t, report.Notes, `file has the step "fault 2", but the timeline does not. Check that both belong to the same experiment.`)
 }
+
+func TestAFailedWatchAmongTheEventsGivesANote(t *testing.T) {
+	const status = `{"kind": "Status", "status": "Failure", "message": "client connection lost", "code": 500}`
+	report := mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, status+eventJSON(50, reasonNodeNotReady, "Node/worker-1"))
+	assert.Equal(t, VerdictAsExpected, report.Entries[0].Verdict)
+	assert.Contains(t, fmt.Sprint(report.Notes), "client connection lost")
+}
+
+const timelineOfARestart = `timeline: 1
+steps:
+  - {id: fault 1, expect: [{event: NodeNotReady, of: node/worker-1, in: 47s, tolerance: 8s}]}
+  - id: fault 2
+    at: 7m
+    expect:
+      - {id: started, event: Starting, of: node/worker-1, optional: true}
+      - {event: NodeReady, of: node/worker-1, after: started, in: 0s, tolerance: 1s}
+`
+
+func TestLogsOfSeveralRunsAreRefused(t *testing.T) {
+	seen := NewObservation()
+	oneRun := []byte(timestampAt(0) + " fault 1 a b\n" + timestampAt(400) + " fault 2 a\n" + timestampAt(600) + " fault 2 b\n")
+	require.NoError(t, seen.Read("first.log", oneRun))
+	require.NoError(t, seen.Read("copy.log", oneRun))
+	assert.ErrorContains(t, seen.Read("second.log", []byte(timestampAt(3600)+" fault 1 c\n")), `already has the step "fault 1"`)
+
+	timeline, err := ReadTimeline("x.yaml", []byte(timelineOfARestart))
+	require.NoError(t, err)
+	seen = NewObservation()
+	require.NoError(t, seen.Read("log", []byte(timestampAt(0)+" fault 1\n"+timestampAt(-100)+" fault 2\n")))
+	_, err = Verify(timeline, seen, VerifyOptions{})
+	assert.ErrorContains(t, err, `which is before "fault 1"`)
+}
+
+func TestAnEventLongBeforeItsStepIsEarly(t *testing.T) {
+	verdictsIfReadyAt := func(second int) string {
+		events := eventJSON(50, reasonNodeNotReady, "Node/worker-1") + eventJSON(second, "NodeReady", "Node/worker-1")
+		return summarizeVerdicts(mustVerify(t, timelineOfARestart, VerifyOptions{}, events, timestampAt(0)+" fault 1\n"+timestampAt(420)+" fault 2\n"))
+	}
+	assert.Equal(t, "fail: ok, absent, early", verdictsIfReadyAt(60))
+	assert.Equal(t, "pass: ok, absent, -", verdictsIfReadyAt(415))
+}
+
+func TestAPercentileNeedsRequestsInItsWindow(t *testing.T) {
+	const timeline = `timeline: 1
+steps:
+  - id: fault 1
+    probed: 2m
+    expect: [{event: NodeNotReady, of: node/a, in: 47s, tolerance: 8s}, {probe: web, figure: p90Rise, is: 0s, tolerance: 100ms}]
+`
+	for lastSecond, want := range map[int]string{-1: "pass: ok, -", 4: "pass: ok, -", 120: "pass: ok, ok"} { // any order: the cases are independent
+		log := timestampAt(0) + " fault 1\n" + timestampAt(3600) + " probe web ok 0.01\n"
+		for second := -20; second <= lastSecond; second++ {
+			log += timestampAt(second) + " probe web ok 0.01\n"
+		}
+		assert.Equal(t, want, summarizeVerdicts(mustVerify(t, timeline, VerifyOptions{}, log, eventJSON(50, reasonNodeNotReady, "Node/a"))), lastSecond)
+	}
+}
