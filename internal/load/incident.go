@@ -2,6 +2,7 @@ package load
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -61,18 +62,56 @@ func CauseLibrary(folder string) (*incident.Library, error) {
 	return builtin.With(os.DirFS(folder), folder)
 }
 
+// LibraryFilesIn returns the files at or below a folder that define root causes and complaints. It ignores what it cannot read;
+// CauseLibrary reports that.
+func LibraryFilesIn(folder string) (causes, complaints []scenario.Source) {
+	_ = fs.WalkDir(os.DirFS(folder), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || !incident.IsLibraryFileName(name) {
+			return nil
+		}
+		name = filepath.Join(folder, name)
+		switch data, err := files.Read(name, source.MaxFileBytes); {
+		case err != nil:
+		case incident.IsCause(data):
+			causes = append(causes, scenario.Source{Name: name, Data: data})
+		case incident.IsComplaint(data):
+			complaints = append(complaints, scenario.Source{Name: name, Data: data})
+		}
+		return nil
+	})
+	return causes, complaints
+}
+
 // CauseTrials generates at least count incidents that test the root cause defined in file. The complaint (the symptom reported to
-// the learner) that the cause refers to may be built in, in the file's folder, or in ../complaints.
-func CauseTrials(file scenario.Source, count int) ([]incident.CauseTrial, error) {
+// the learner) that the cause refers to may be built in, or one of the given files.
+func CauseTrials(file scenario.Source, complaints []scenario.Source, count int) ([]incident.CauseTrial, error) {
 	builtin, err := incident.Builtin()
 	if err != nil {
 		return nil, err
 	}
-	library, err := builtin.WithFiles(ComplaintFilesForCause(file.Name)...)
+	library, err := builtin.WithFiles(complaints...)
 	if err != nil {
 		return nil, err
 	}
 	return library.CauseTrials(file, count)
+}
+
+// WarningsAboutComplaintsBeside returns a warning for each file in ../complaints, as seen from a root cause's file, that is not built in.
+// The cause is tested with these complaints, but a library made from the cause's own folder lacks them.
+func WarningsAboutComplaintsBeside(causePath string) ([]source.Problem, error) {
+	builtin, err := incident.Builtin()
+	if err != nil {
+		return nil, err
+	}
+	folder := filepath.Dir(causePath)
+	var warnings []source.Problem
+	for _, complaint := range ComplaintFilesForCause(causePath) {
+		if filepath.Dir(complaint.Name) != folder && !builtin.HasComplaintFile(complaint.Data) {
+			warnings = append(warnings, source.Problem{File: causePath, Line: 1, Column: 1, Message: fmt.Sprintf(
+				"this check uses %s, but incidents do so only if their folder of causes contains it, which %s does not", complaint.Name, folder)})
+		}
+	}
+	return warnings, nil
 }
 
 // ComplaintFilesForCause returns the complaint files that the root cause in the given file can refer to: those in its folder and in

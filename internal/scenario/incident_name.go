@@ -22,6 +22,14 @@ func IncidentSeed(name string) (seed uint64, ok bool) {
 	return seed, err == nil
 }
 
+var causeFolderPattern = regexp.MustCompile(`&causes=[^&]*`)
+
+// IsSameName reports whether two names of scenarios are equal, apart from the path of an incident's folder of causes. That path depends on
+// the working directory.
+func IsSameName(a, b string) bool {
+	return causeFolderPattern.ReplaceAllString(a, "&causes") == causeFolderPattern.ReplaceAllString(b, "&causes")
+}
+
 // FileStem returns a scenario's name in a form that is safe in file names and URL paths. Only the names of generated
 // incidents change: incident?seed=4711&level=beginner becomes incident-4711-beginner.
 func FileStem(name string) string {

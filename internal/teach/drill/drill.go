@@ -171,7 +171,7 @@ func (d *Drill) EndAndGrade() (*Result, error) {
 
 // CheckDrill returns ErrSessionDrillMismatch if the session was recorded in a different drill. A plain script matches any drill.
 func (s *SavedSession) CheckDrill(in *scenario.Scenario) error {
-	if s.Drill != "" && s.Drill != in.Name && !isAnonymousNameOf(s.Drill, in) {
+	if s.Drill != "" && !scenario.IsSameName(s.Drill, in.Name) && !isAnonymousNameOf(s.Drill, in) {
 		return fmt.Errorf("%w: it was recorded in %s, not in %s", ErrSessionDrillMismatch, s.Drill, in.Name)
 	}
 	return nil

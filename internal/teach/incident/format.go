@@ -190,13 +190,24 @@ func (c fileChecker) requireKnownVariables(of *cause) {
 		check(&of.Hints[i], true)
 	}
 	check(&of.Explanation, true)
+	for i, param := range of.Vary {
+		for _, match := range variablePattern.FindAllStringSubmatch(strings.Join(param.Values, " "), -1) {
+			name := match[1]
+			isDrawnLater := slices.ContainsFunc(of.Vary[i:], func(other scenario.VariedParam) bool { return other.Name == name })
+			c.require(!isDrawnLater, &of.Vary, "vary: %s uses ${%s}, which has no value yet; want only variables that are listed before it",
+				param.Name, name)
+			if !slices.Contains(known, name) {
+				c.refuseUnknownVariable(name, known, &of.Vary, true)
+			}
+		}
+	}
 }
 
-// refuseUnknownVariable reports that a text uses a name which is not among the known variables. If the text may quote a shell's variable,
+// refuseUnknownVariable reports that a field uses a name which is not among the known variables. If the field may quote a shell's variable,
 // it reports only a name that resembles a known one.
-func (c fileChecker) refuseUnknownVariable(name string, known []string, text *string, mayQuoteShell bool) {
+func (c fileChecker) refuseUnknownVariable(name string, known []string, field any, mayQuoteShell bool) {
 	isTypo := slices.ContainsFunc(known, func(variable string) bool { return source.IsLikelyTypo(name, variable) })
-	c.require(mayQuoteShell && (!isTypo || name == strings.ToUpper(name)), text, "no variable %q%s; docs/incidents.md lists them",
+	c.require(mayQuoteShell && (!isTypo || name == strings.ToUpper(name)), field, "no variable %q%s; docs/incidents.md lists them",
 		name, source.SuggestClosestWord(name, known))
 }
 

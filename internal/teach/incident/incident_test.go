@@ -181,6 +181,8 @@ func TestMistakesInCausesAreLocated(t *testing.T) {
 		`no variable "wroker" (did you mean "worker"?)`:               {"kubelet on ${worker}.", "kubelet on ${wroker}."},
 		`no variable "x"`:                                             {`["${worker}"]`, `["${x}"]`},
 		"${otherEtcd} does not exist in a cluster of the kind single": {"kubelet on ${worker} is", "kubelet on ${otherEtcd} is"},
+		`no variable "wokrer"`:                                        {"level:", "vary: {a: ['${wokrer}']}\nlevel:"},
+		"vary: a uses ${b}, which has no value yet":                   {"level:", "vary: {a: ['${b}'], b: [x]}\nlevel:"},
 		"want a cause or a complaint":                                 {"cause: kubelet-masked\n", "name: x\n"},
 	} {
 		text := strings.Replace(documentedCause(t), change[0], change[1], 1)

@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -57,6 +58,16 @@ func (l *Library) WithFiles(sources ...scenario.Source) (*Library, error) {
 		files = append(files, libraryFile{from.Name, from.Data})
 	}
 	return l.withFiles(files)
+}
+
+// HasComplaintFile reports whether one of the library's complaints comes from a file with exactly this content.
+func (l *Library) HasComplaintFile(data []byte) bool {
+	for _, c := range l.complaints { // any order: the result is the same
+		if bytes.Equal(c.file.data, data) {
+			return true
+		}
+	}
+	return false
 }
 
 // IsLibraryFileName reports whether a name ends in .yaml or .yml, in upper or lower case.

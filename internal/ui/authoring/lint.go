@@ -160,7 +160,7 @@ func allWarnings(s *scenario.Scenario) []source.Problem {
 
 // lintCause validates a root cause file, and the drills generated from it.
 func lintCause(file scenario.Source) error {
-	trials, err := load.CauseTrials(file, 1)
+	trials, err := load.CauseTrials(file, load.ComplaintFilesForCause(file.Name), 1)
 	if err != nil {
 		return err
 	}

@@ -68,6 +68,14 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	work := cli.NewExecutor(s)
 	var examsAndCauses []func(*batch.Batch) (*checkResult, error)
 	var files, scenarios []string
+	hasCause := map[string]bool{}
+	addCause := func(file scenario.Source, complaints []scenario.Source) {
+		if hasCause[filepath.Clean(file.Name)] { // Several exams may share a folder.
+			return
+		}
+		hasCause[filepath.Clean(file.Name)] = true
+		examsAndCauses = append(examsAndCauses, func(b *batch.Batch) (*checkResult, error) { return checkCause(b, file, complaints, o.Seeds) })
+	}
 	for _, word := range words {
 		exam, err := cli.LoadExam(word, false)
 		if err != nil {
@@ -77,17 +85,28 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 			files = append(files, word)
 			examsAndCauses = append(examsAndCauses, func(b *batch.Batch) (*checkResult, error) { return checkExam(b, exam) })
 			if exam.CauseFolder != "" {
-				files = append(files, filepath.Join(filepath.Dir(word), exam.CauseFolder))
+				folder := filepath.Join(filepath.Dir(word), exam.CauseFolder)
+				files = append(files, folder)
+				causes, complaints := load.LibraryFilesIn(folder)
+				for _, file := range causes {
+					addCause(file, complaints)
+				}
 			}
 			for _, in := range exam.NamedDrills {
 				scenarios = append(scenarios, in.Word)
 			}
 		} else if file, isCause := cli.ReadRootCauseFile(word); isCause {
 			files = append(files, word)
-			for _, complaint := range load.ComplaintFilesForCause(file.Name) {
+			complaints := load.ComplaintFilesForCause(file.Name)
+			for _, complaint := range complaints {
 				files = append(files, complaint.Name)
 			}
-			examsAndCauses = append(examsAndCauses, func(b *batch.Batch) (*checkResult, error) { return checkCause(b, file, o.Seeds) })
+			warnings, err := load.WarningsAboutComplaintsBeside(file.Name)
+			if err != nil {
+				return err
+			}
+			cli.Warn(s.Err, warnings)
+			addCause(file, complaints)
 		} else {
 			scenarios = append(scenarios, word)
 		}

@@ -24,8 +24,8 @@ type trialResult struct {
 
 // checkCause tests the file of a root cause in at least count generated incidents. With --shard, it runs only the
 // incidents assigned to this shard, and returns nil.
-func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, error) {
-	trials, err := load.CauseTrials(file, count)
+func checkCause(b *batch.Batch, file scenario.Source, complaints []scenario.Source, count int) (*checkResult, error) {
+	trials, err := load.CauseTrials(file, complaints, count)
 	if err != nil {
 		return nil, err
 	}
