@@ -62,15 +62,17 @@ type APIServerBehavior struct {
 
 	// Admission.
 
-	RestrictsNodeLabels     bool // a node cannot change reserved labels, or register with labels under node-restriction.kubernetes.io
-	RestrictsNewNodeLabels  bool // a node cannot register with any reserved label
-	RestrictsNodeOwners     bool // a node cannot change its owner references
-	RequiresMirrorPodOwner  bool // a mirror pod must be owned by its Node
-	RestrictsSystemPriority bool // the system PriorityClasses can be used only in kube-system
-	PreemptionPolicy        bool // a pod gets the preemptionPolicy of its PriorityClass
-	RuntimeClassAdmission   bool // the RuntimeClass plugin is enabled by default
-	PodSecurityAdmission    bool // the PodSecurity plugin is enabled by default
-	PodTopologyLabels       bool // a pod gets the zone and region labels of its node
+	RestrictsNodeLabels           bool // a node cannot change reserved labels, or register with labels under node-restriction.kubernetes.io
+	RestrictsNewNodeLabels        bool // a node cannot register with any reserved label
+	RestrictsNodeOwners           bool // a node cannot change its owner references
+	RequiresMirrorPodOwner        bool // a mirror pod must be owned by its Node
+	AuthorizesSigners             bool // approving or signing a CertificateSigningRequest needs a permission for its signer
+	AdmissionGuardsTerminatingCRD bool // an admission check refuses new objects of a terminating CRD, also in a server-side apply
+	RestrictsSystemPriority       bool // the system PriorityClasses can be used only in kube-system
+	PreemptionPolicy              bool // a pod gets the preemptionPolicy of its PriorityClass
+	RuntimeClassAdmission         bool // the RuntimeClass plugin is enabled by default
+	PodSecurityAdmission          bool // the PodSecurity plugin is enabled by default
+	PodTopologyLabels             bool // a pod gets the zone and region labels of its node
 
 	// Messages, logs and metrics.
 
@@ -172,6 +174,9 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 		RestrictsNewNodeLabels: minor >= 19,
 		RestrictsNodeOwners:    minor >= 34,
 		RequiresMirrorPodOwner: minor >= 19,
+		AuthorizesSigners:      minor >= 18,
+		// Source: forbidCreateAdmission in apiextensions-apiserver, which v0.34.0 has and v0.33.0 lacks.
+		AdmissionGuardsTerminatingCRD: minor >= 34,
 		// Source: priority/admission.go in v1.11, v1.12, v1.16 and v1.17.
 		RestrictsSystemPriority: 12 <= minor && minor <= 16,
 		// Feature gate NonPreemptingPriority.

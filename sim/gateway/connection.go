@@ -153,6 +153,11 @@ func (c *Call) end() {
 	c.scope.Kill("the call has ended")
 }
 
+// ReportUnmodeled records a notice that ksim does not model what the call asks for; see hardware.Machine.ReportUnmodeled.
+func (c *Call) ReportUnmodeled(what, realEffect string) {
+	c.connection.ClientProcess.ReportUnmodeled(what, realEffect)
+}
+
 // clientTransport returns the ClientTransport that receives the response, or nil if there is none.
 func (c *Call) clientTransport() ClientTransport {
 	if !c.scope.Alive() {

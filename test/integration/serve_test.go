@@ -288,6 +288,30 @@ func TestAtSpeedZeroTimePassesOnlyForClientsThatWait(t *testing.T) {
 	assert.Greater(t, l.session.Now(), 5*time.Second)
 }
 
+func TestAtSpeedZeroAStreamingListIsAnsweredToItsEnd(t *testing.T) {
+	l := newServedSession(t)
+	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for range 5 { // The events sometimes arrive together with the header.
+		l.serveDuringClientCall(func() {
+			const path = "/api/v1/pods?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true"
+			list, err := c.openResponseStream(ctx, "GET", path, "")
+			if !assert.NoError(t, err) {
+				return
+			}
+			defer list.Close()
+			var event struct{ Type string }
+			for decoder := json.NewDecoder(list); err == nil && event.Type != "BOOKMARK"; {
+				err = decoder.Decode(&event)
+			}
+			assert.NoError(t, err)
+		})
+	}
+	forAnswer, _ := l.session.ConnectedClients().AnyWaiting(0)
+	assert.False(t, forAnswer, "after the list, an informer only listens")
+}
+
 // saveSessionWithOpenWatch saves a session that ends while a client waits for a change of the ConfigMap "saved".
 func saveSessionWithOpenWatch(t *testing.T) (file string) {
 	l := newServedSession(t)

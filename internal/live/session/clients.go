@@ -1,9 +1,12 @@
 package session
 
 import (
+	"regexp"
+	"slices"
 	"time"
 
 	"ksim/internal/report/story"
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/gateway"
@@ -121,11 +124,19 @@ func (s *Session) FinishClientTest() ClientTestResult {
 		result.MissedFaults = true
 	}
 	// If a background step is still sleeping at the end of the run, the faults after its sleep have never happened.
-	if result.LastSleepEnd > time.Duration(result.Duration) && !atTestEnd.MayHaveChangedCluster {
+	awaitsFault := !atTestEnd.InjectedFault && slices.ContainsFunc(s.Scenario.Steps, func(step scenario.Step) bool {
+		return slices.ContainsFunc(faultCommandPattern.FindAllStringSubmatch(step.Run, -1), func(match []string) bool {
+			return match[1] != "heal" && match[1] != "start"
+		})
+	})
+	if result.LastSleepEnd > time.Duration(result.Duration) && (awaitsFault || !atTestEnd.MayHaveChangedCluster) {
 		result.MissedFaults = true
 	}
 	return result
 }
+
+// faultCommandPattern matches a fault command in a script, and captures its verb.
+var faultCommandPattern = regexp.MustCompile(`(?m)(?:^|[;&|({]|\b(?:do|then|else) )\s*fault\s+([\w-]+)`)
 
 // EtcdRevision returns the revision of the most up-to-date etcd member.
 func (r *InteractiveRun) EtcdRevision() int64 { return r.run.Cluster.World().Etcd().Revision }

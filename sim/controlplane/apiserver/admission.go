@@ -25,6 +25,9 @@ import (
 
 // admitCreate runs the admission plugins that mutate and validate a new object.
 func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
+	if q.definitionIsTerminating && q.server.release.AdmissionGuardsTerminatingCRD {
+		return q.forbiddenError("create not allowed while custom resource definition is terminating")
+	}
 	if err := q.admitNamespace(p); err != nil {
 		return err
 	}
@@ -154,8 +157,13 @@ func (q *request) pluginEnabled(name string) bool {
 	return !slices.Contains(q.server.options.disabledPlugins, name) && !q.server.kernel.Broken(name)
 }
 
-// admitDelete rejects the deletion of a protected system namespace (namespace/lifecycle/admission.go).
+// admitDelete rejects the deletion of a protected system namespace (namespace/lifecycle/admission.go) or of a system PriorityClass
+// (pkg/registry/scheduling/priorityclass/storage, v1.36).
 func (q *request) admitDelete() error {
+	isSystemClass := q.Resource == api.PriorityClasses && (q.Name == api.SystemNodeCritical || q.Name == api.SystemClusterCritical)
+	if isSystemClass && !q.isPartOfCollection { // The real DeleteCollection bypasses this check, too.
+		return q.forbiddenError("this is a system priority class and cannot be deleted")
+	}
 	if q.Resource == api.Namespaces && slices.Contains(immortalNamespaces, q.Name) {
 		return apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, fmt.Errorf("this namespace may not be deleted"))
 	}

@@ -2,9 +2,12 @@ package apiserver
 
 import (
 	"slices"
+	"strings"
 
 	certificatesv1 "k8s.io/api/certificates/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/hardware"
 )
@@ -33,6 +36,36 @@ func (q *request) checkCSRSubject(r *certificatesv1.CertificateSigningRequest) e
 		return q.forbiddenError("use of %s signer with %s group is not allowed", r.Spec.SignerName, mastersGroup)
 	}
 	return nil
+}
+
+// admitCSRDecision refuses to approve or sign a request unless the user may do so for its signer, or for all signers of that domain
+// (plugin/pkg/admission/certificates/approval and signing, v1.36).
+func (q *request) admitCSRDecision(p *sim.Proc, obj, old api.Object) error {
+	was, isCSR := old.(*certificatesv1.CertificateSigningRequest)
+	if !isCSR || !q.server.release.AuthorizesSigners {
+		return nil
+	}
+	var verb string
+	switch changesStatus := !equality.Semantic.DeepEqual(was.Status, obj.(*certificatesv1.CertificateSigningRequest).Status); {
+	case q.Subresource == "approval" && q.pluginEnabled("CertificateApproval"):
+		verb = "approve"
+	case q.Subresource == "status" && q.pluginEnabled("CertificateSigning") && changesStatus:
+		verb = "sign"
+	default:
+		return nil
+	}
+	who, needsCheck := q.server.subjectToAuthorize(q.Request)
+	if !needsCheck || q.server.isSentAsControllerAccount(p, who, q.Request) {
+		return nil
+	}
+	domain, _, _ := strings.Cut(was.Spec.SignerName, "/")
+	for _, name := range []string{was.Spec.SignerName, domain + "/*"} {
+		action := rbacAction{verb: verb, group: certificatesv1.GroupName, resource: "signers", name: name}
+		if allowed, _ := q.server.isAllowed(p, who, action); allowed {
+			return nil
+		}
+	}
+	return q.forbiddenError("user not permitted to %s requests with signerName %q", verb, was.Spec.SignerName)
 }
 
 // defaultCSRConditionTimes fills in missing timestamps in a CSR's conditions.

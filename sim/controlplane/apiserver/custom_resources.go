@@ -85,7 +85,8 @@ func (q *request) serveRareOrCustomResource(p *sim.Proc) (*api.Response, error) 
 		if known == nil || known.resources[q.Resource.GVK.Version] == nil {
 			return nil, newResourceNotServedError(q.Request)
 		}
-		if q.Verb == api.Create && known.definition.IsConditionTrue(crd.Terminating) {
+		q.definitionIsTerminating = known.definition.IsConditionTrue(crd.Terminating)
+		if q.Verb == api.Create && q.definitionIsTerminating && !q.server.release.AdmissionGuardsTerminatingCRD {
 			refused := apierrors.NewMethodNotSupported(q.Resource.GroupResource(), string(q.Verb))
 			refused.ErrStatus.Message = fmt.Sprintf("%s not allowed while custom resource definition is terminating", q.Verb)
 			return nil, refused
@@ -260,12 +261,11 @@ func (s *Server) syncCRD(p *sim.Proc, u *unstructured.Unstructured, all []api.Ob
 		}
 		return nil
 	case !d.IsConditionTrue(crd.NamesAccepted):
-		if taken := conflictingCRDName(d, all); taken != "" {
+		if taken, reason := conflictingCRDName(d, all); taken != "" {
 			if hasCondition(d, crd.NamesAccepted) {
 				return nil // the name conflict is already reported in a condition
 			}
-			setCRDCondition(next, s.now(), crdCondition{crd.NamesAccepted, "False", "NamesConflict",
-				fmt.Sprintf("%q is already in use", taken)})
+			setCRDCondition(next, s.now(), crdCondition{crd.NamesAccepted, "False", reason, fmt.Sprintf("%q is already in use", taken)})
 			setCRDCondition(next, s.now(), crdCondition{crd.Established, "False", "NotAccepted", "not all names are accepted"})
 			return s.updateCRDStatus(p, next)
 		}
@@ -292,25 +292,33 @@ func (s *Server) updateCRDStatus(p *sim.Proc, u *unstructured.Unstructured) erro
 	return err
 }
 
-// conflictingCRDName returns a name of d that another CRD in the same group already uses, or "".
-func conflictingCRDName(d *crd.Definition, all []api.Object) string {
+// conflictingCRDName returns a name of d that another CRD in the same group already uses, and the reason for the NamesAccepted condition. Both
+// are "" if there is none. Of several conflicts, the last one counts (apiextensions-apiserver naming_controller.go, v0.34).
+func conflictingCRDName(d *crd.Definition, all []api.Object) (taken, reason string) {
+	var resources, kinds []string
 	for _, obj := range all {
 		other, _, err := crd.Parse(obj.(*unstructured.Unstructured))
 		if err != nil || other.Name == d.Name || other.Spec.Group != d.Spec.Group {
 			continue
 		}
-		given, wanted := &other.Status.AcceptedNames, &d.Spec.Names
-		words := append([]string{given.Plural, given.Singular}, given.ShortNames...)
-		for _, name := range append([]string{wanted.Plural, wanted.Singular}, wanted.ShortNames...) {
-			if name != "" && slices.Contains(words, name) {
-				return name
+		given := &other.Status.AcceptedNames
+		resources = append(append(resources, given.Plural, given.Singular), given.ShortNames...)
+		kinds = append(kinds, given.Kind, given.ListKind)
+	}
+	check := func(conflict string, used []string, names ...string) {
+		for _, name := range names {
+			if name != "" && slices.Contains(used, name) {
+				taken, reason = name, conflict
 			}
 		}
-		if wanted.Kind == given.Kind || wanted.Kind == given.ListKind {
-			return wanted.Kind
-		}
 	}
-	return ""
+	wanted := &d.Spec.Names
+	check("PluralConflict", resources, wanted.Plural)
+	check("SingularConflict", resources, wanted.Singular)
+	check("ShortNamesConflict", resources, wanted.ShortNames...)
+	check("KindConflict", kinds, wanted.Kind)
+	check("ListKindConflict", kinds, wanted.ListKind)
+	return taken, reason
 }
 
 // finalizeCRD deletes a CRD's objects, waits until they are gone and removes the CRD's finalizer.

@@ -208,6 +208,7 @@ func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 		one := *q
 		r := *q.Request
 		one.Request = &r
+		one.isPartOfCollection = true
 		r.Verb = api.Delete
 		r.Namespace = item.GetNamespace()
 		r.Name = item.GetName()

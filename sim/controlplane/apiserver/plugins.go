@@ -22,11 +22,12 @@ import (
 // Admission plugin names, in three groups: those that the flags control, those that ksim always runs, and those that it
 // does not implement.
 const (
-	configurablePlugins = "AlwaysAdmit AlwaysPullImages CertificateSubjectRestriction DefaultIngressClass DefaultStorageClass " +
+	configurablePlugins = "AlwaysAdmit AlwaysPullImages CertificateApproval CertificateSigning CertificateSubjectRestriction " +
+		"DefaultIngressClass DefaultStorageClass " +
 		"DefaultTolerationSeconds LimitRanger MutatingAdmissionWebhook NodeRestriction PersistentVolumeClaimResize PodNodeSelector " +
 		"PodSecurity ResourceQuota ServiceAccount StorageObjectInUseProtection TaintNodesByCondition ValidatingAdmissionWebhook"
 	alwaysOnPlugins      = "NamespaceExists NamespaceLifecycle PodTopologyLabels Priority RuntimeClass"
-	unimplementedPlugins = "AlwaysDeny CertificateApproval CertificateSigning " +
+	unimplementedPlugins = "AlwaysDeny " +
 		"ClusterTrustBundleAttest DenyEscalatingExec DenyExecOnPrivileged DenyServiceExternalIPs EventRateLimit " +
 		"ExtendedResourceToleration ImagePolicyWebhook Initializers JobValidation LimitPodHardAntiAffinityTopology " +
 		"MutatingAdmissionPolicy NamespaceAutoProvision NodeDeclaredFeatureValidator " +
@@ -48,7 +49,7 @@ func (l pluginList) Set(text string) error {
 }
 
 // defaultOnPlugins lists those of unimplementedPlugins that a real API server runs without being asked to.
-const defaultOnPlugins = "CertificateApproval CertificateSigning ClusterTrustBundleAttest " +
+const defaultOnPlugins = "ClusterTrustBundleAttest " +
 	"JobValidation MutatingAdmissionPolicy NodeDeclaredFeatureValidator PersistentVolumeClaimResize PodGroupProtection " +
 	"PodGroupWorkloadExists PodResizeValidator ValidatingAdmissionPolicy"
 

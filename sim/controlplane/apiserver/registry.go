@@ -308,6 +308,8 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 		if err := q.admitUpdateAfterValidation(next, existing); err != nil {
 			return err
 		}
+	} else if err := q.admitCSRDecision(p, next, existing); err != nil {
+		return err
 	}
 	if err := q.callValidatingWebhooks(p, review); err != nil {
 		return err

@@ -29,16 +29,18 @@ var errHandshake = errors.New("net/http: TLS handshake timeout")
 // request is the server-side state of an API request in progress.
 type request struct {
 	*api.Request
-	clientCall   *hardware.Call // nil for the server's own loopback requests
-	server       *Server
-	cache        *watchCache // the resource's watch cache, or nil if it has none
-	etcdClient   etcdClient  // the resource's etcd client
-	deadline     sim.Time
-	isMutating   bool
-	headersSent  bool // the client has been notified that its watch is open
-	warnings     []string
-	traceCause   sim.EventID // the request's trace cause, which is restored after each wait for etcd
-	failureCause sim.EventID // the trace event that caused an etcd or webhook failure
+	clientCall              *hardware.Call // nil for the server's own loopback requests
+	server                  *Server
+	cache                   *watchCache // the resource's watch cache, or nil if it has none
+	etcdClient              etcdClient  // the resource's etcd client
+	deadline                sim.Time
+	isMutating              bool
+	headersSent             bool // the client has been notified that its watch is open
+	warnings                []string
+	traceCause              sim.EventID // the request's trace cause, which is restored after each wait for etcd
+	isPartOfCollection      bool        // the request deletes one item for a deletecollection request
+	definitionIsTerminating bool        // the request is for a custom resource whose definition is being deleted
+	failureCause            sim.EventID // the trace event that caused an etcd or webhook failure
 
 	allocatedClusterIP string // the cluster IP that this request has allocated, if any
 }

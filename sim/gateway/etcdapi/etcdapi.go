@@ -71,6 +71,8 @@ func (c *connection) serveHTTP(p *sim.Proc, call *gateway.Call) error {
 			return err
 		}
 		answer = response.(*raft.HealthResponse)
+	} else {
+		call.ReportUnmodeled("ksim does not model etcd's "+path, "a real etcd would have answered")
 	}
 	switch {
 	case call.Method != "GET" && answer.Code != 404 && answer.Code != 501:
@@ -105,11 +107,11 @@ func (c *grpcCall) serve(p *sim.Proc) error {
 		return c.serveStream(p, c.serveLeaseKeepAlive)
 	}
 	if strings.HasPrefix(name, "Auth/") {
-		return unimplementedError("ksim does not model etcd's users and roles (%s); use only the client certificate", name)
+		return c.refuseUnmodeled(fmt.Sprintf("ksim does not model etcd's users and roles (%s); use only the client certificate", name))
 	}
 	message := newRequest(name)
 	if message == nil {
-		return unimplementedError("ksim does not model %s", c.URL)
+		return c.refuseUnmodeled("ksim does not model " + c.URL)
 	}
 	if ok, err := c.receive(p, message); err != nil {
 		return err
@@ -119,7 +121,7 @@ func (c *grpcCall) serve(p *sim.Proc) error {
 	request := toMemberRequest(message)
 	if c.validatesWrittenValues {
 		if err := checkValuesDecodable(api.CodecOf(p.Kernel()), request); err != nil {
-			return err
+			return c.refuseUnmodeled(err.Error())
 		}
 	}
 	var traceEvent sim.EventID
@@ -194,6 +196,12 @@ func (c *grpcCall) serveLeaseKeepAlive(p *sim.Proc) error {
 // grpcMetadataFromHeader extracts the client's require-leader setting from the request header (api/v3rpc/rpctypes/md.go).
 func grpcMetadataFromHeader(h gateway.Header) raft.Metadata {
 	return raft.Metadata{RequireLeader: h.Get("Hasleader") == "true"}
+}
+
+// refuseUnmodeled records a notice about a request that a real etcd would have served, and returns the error for the client.
+func (c *grpcCall) refuseUnmodeled(message string) error {
+	c.ReportUnmodeled(message, "a real etcd would have served the request")
+	return unimplementedError("%s", message)
 }
 
 func unimplementedError(format string, args ...any) error {

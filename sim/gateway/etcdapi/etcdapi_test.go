@@ -325,5 +325,6 @@ func TestAValueThatAPIServersCannotReadIsRefused(t *testing.T) {
 	put := encodeProtoFields(1, "/registry/pods/default/web", 2, "garbage")
 	assert.Contains(t, r.call("KV/Put", put).status, refusal)
 	assert.Contains(t, r.call("KV/Txn", encodeProtoFields(2, encodeProtoFields(4, encodeProtoFields(3, encodeProtoFields(2, put))))).status, refusal)
+	assert.Contains(t, fmt.Sprint(r.kernel.Notices()), "an object that they cannot read")
 	r.mustCall("KV/Put", encodeProtoFields(1, "/mine/pods/default/web", 2, "garbage"))
 }

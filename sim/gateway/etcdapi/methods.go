@@ -39,7 +39,7 @@ func checkValuesDecodable(codec *api.Codec, request any) error {
 			return nil
 		}
 		if err := codec.ValidateDirectWrite(string(r.Key), r.Value); err != nil {
-			return unimplementedError("%v", err)
+			return err
 		}
 	case *raft.TxnRequest:
 		if r == nil {

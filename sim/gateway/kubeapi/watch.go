@@ -55,13 +55,18 @@ func (w *watch) receive(message any) {
 		if media == mediaProtobuf {
 			media += ";stream=watch"
 		}
-		w.call.WaitKind = w.waitKind()
+		if isList := w.request.SendInitialEvents && w.request.AllowWatchBookmarks; !isList {
+			w.call.WaitKind = w.waitKind()
+		}
 		if w.webSocketSender != nil {
 			w.webSocketSender.Upgrade(w.end)
 		} else {
 			w.writeHeader(m.Status, gateway.Header{"Content-Type": {media}})
 		}
 	case *api.WatchEvent:
+		if m.Type == api.Bookmark { // The client of a streaming list has waited for this, the end of the list.
+			w.call.WaitKind = w.waitKind()
+		}
 		if !w.call.HasRealClient() {
 			return
 		}

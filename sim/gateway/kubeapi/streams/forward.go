@@ -194,6 +194,7 @@ func (f *portForwarder) serveRequest(p *sim.Proc, c *forwardedConn, requests *bu
 	if first, err := requests.Peek(1); err != nil {
 		return false, nil
 	} else if first[0] < 'A' || first[0] > 'Z' {
+		f.Call.ReportUnmodeled(errNotHTTP.Error(), "the pod would have received the data")
 		return false, errNotHTTP
 	}
 	request, err := http.ReadRequest(requests)
@@ -206,6 +207,8 @@ func (f *portForwarder) serveRequest(p *sim.Proc, c *forwardedConn, requests *bu
 		if page, err = f.getThroughKubelet(p, c, request.URL.RequestURI()); err != nil || page.Status == 0 {
 			return false, err
 		}
+	} else {
+		f.Call.ReportUnmodeled(strings.TrimSpace(page.Body), "the pod would have received the request")
 	}
 	// the request body is never read, so the connection cannot be reused
 	request.Close = request.Close || request.ContentLength != 0
