@@ -65,6 +65,7 @@ func TestLessonAsksQuestionBeforeShowingOutcome(t *testing.T) {
 	}
 	assert.Contains(t, l.pressKeys("$", "kubectl get nodes", "enter"), "worker-4   Ready")
 	assert.Contains(t, l.pressKeys("esc", "$", "fault crash cp-1", "enter", "esc", "h"), "nodes 7/7", "nothing has changed")
+	assert.Contains(t, l.pressKeys(":", "7:12", "enter"), "Answer the question first")
 	assert.Contains(t, l.pressKeys("]"), "Question 1 of 3", "time passes only after the answer")
 	assert.Contains(t, l.pressKeys("x", "enter"), "answer with a number from 1 to 4")
 	assert.Contains(t, l.pressKeys("2", "enter"), "Question 2 of 3")

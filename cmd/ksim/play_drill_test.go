@@ -141,14 +141,14 @@ func TestACommandInADrillMayBeginWithAShortcut(t *testing.T) {
 	require.NoError(t, err)
 	ann := newDrillTestUser(t, s, "")
 	// In "uls" and "urm a", the u is meant as undo.
-	for _, keys := range []string{"touch a", "uname|cat", "unset X", "ufw status", "touch b", "uls", "touch c", "urm a"} {
+	for _, keys := range []string{"touch a", "uname|cat", "unset X", "ufw status", "user=me", "touch b", "uls", "touch c", "urm a"} {
 		ann.pressKeys(append(strings.Split(keys, ""), "enter", "esc")...)
 	}
 	var commands []string
 	for _, action := range ann.Actions {
 		commands = append(commands, action.Run)
 	}
-	assert.Equal(t, []string{"touch a", "uname|cat", "unset X", "ufw status", "ls", "rm a"}, commands)
+	assert.Equal(t, []string{"touch a", "uname|cat", "unset X", "ufw status", "user=me", "ls", "rm a"}, commands)
 }
 
 // The final screen of a failed drill says what went wrong, even on a phone-sized screen. In a browser it suggests no

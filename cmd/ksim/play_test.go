@@ -322,6 +322,34 @@ func TestOutputPageAutoScrolls(t *testing.T) {
 	assert.Contains(t, wait(80), "n179")
 }
 
+func TestNoOutputOfACommandIsLost(t *testing.T) {
+	f := newPlaygroundSession(t)
+	screenAfter := func(command string) string {
+		return screensAfterKeys(t, f, 80, 24, "]", "$", command, "enter")[3]
+	}
+	assert.Regexp(t, `(?s)line 1.*line 2`, screenAfter("for i in 1 2; do touch a; echo line $i; sleep 1; done"))
+	assert.Contains(t, screenAfter("touch a; seq -s, 100 199"), ",199")
+}
+
+func TestACommandInACopyOfTheClusterShowsOnlyItsOwnOutput(t *testing.T) {
+	f := newPlaygroundSession(t)
+	f.TypeCommand("while sleep 0.5; do echo other; done")
+	assert.Equal(t, "admin\n", f.PreviewCommandOutput(f.Now(), "sleep 1; hostname", true))
+	f.Interrupt()
+	f.TypeCommand("fault crash lb-1")
+	output := f.PreviewCommandOutput(f.Now(), "kubectl get nodes", true)
+	assert.Contains(t, output, "Unable to connect to the server")
+	assert.NotContains(t, output, "closed by remote host")
+	assert.Regexp(t, `^\n\(still running after 5.s\)\n$`, f.PreviewCommandOutput(f.Now(), "kubectl get nodes", false))
+}
+
+func TestCommandsThatWouldMisleadAreNotRun(t *testing.T) {
+	f := newPlaygroundSession(t)
+	assert.Contains(t, screensAfterKeys(t, f, 80, 24, "$", "cat > note", "enter")[2], "cannot read the keyboard")
+	assert.Contains(t, screensAfterKeys(t, f, 80, 24, "$", "kubectl get pod nope", "enter", "$", "echo $?", "enter")[5], "$? is unknown")
+	assert.Empty(t, f.Actions)
+}
+
 // The status line reports the worst problem, its cause and its fix, even when there are other problems.
 func TestStatusLineShowsRootCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{

@@ -246,6 +246,8 @@ func (o *commandOutput) Write(text []byte) (int, error) {
 	switch {
 	case !slices.Contains(o.commands, o.command): // Discard the output of a command whose terminal was closed when the learner ended the drill.
 		return len(text), nil
+	case slices.Contains(o.commandsWithoutOutput, o.command):
+		return len(text), nil
 	case o.Terminal != nil && o.isStderr:
 		return o.Terminal.Stderr.Write(text)
 	case o.Terminal != nil:

@@ -181,7 +181,8 @@ func (s *Session) RunEditorForCommand(at time.Duration, command string, edit Edi
 		return command, ""
 	}
 	var out, errs strings.Builder
-	status := s.runInClusterCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs})
+	always := func() bool { return true }
+	status := s.runInClusterCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs}, always)
 	// A missing file is not an error, because the editor creates it. But the text would be lost if its directory is missing, too.
 	const missing = "No such file or directory"
 	if status != 0 {
@@ -189,7 +190,7 @@ func (s *Session) RunEditorForCommand(at time.Duration, command string, edit Edi
 			return "", strings.TrimSpace(errs.String())
 		}
 		errs.Reset()
-		s.runInClusterCopy(at, part(e.checkDirectoryCommand), &shell.LiveIO{Stdout: io.Discard, Stderr: &errs})
+		s.runInClusterCopy(at, part(e.checkDirectoryCommand), &shell.LiveIO{Stdout: io.Discard, Stderr: &errs}, always)
 		if strings.Contains(errs.String(), missing) {
 			return "", part(e.file) + " could not be saved, because its directory does not exist. Create that first, with mkdir -p."
 		}

@@ -273,24 +273,36 @@ func (s *Session) RecordedReport() *story.RunRecord {
 }
 
 // PreviewCommandOutput returns the output of a command at the given time. The command runs in a copy of the cluster, so it has no
-// effect on the session.
-func (s *Session) PreviewCommandOutput(at time.Duration, command string) string {
+// effect on the session. If mayWait is true, a command that prints nothing at first gets the time to run into its own timeout. It may
+// then reveal what happens in the next minutes.
+func (s *Session) PreviewCommandOutput(at time.Duration, command string, mayWait bool) string {
 	var out bytes.Buffer
-	s.runInClusterCopy(at, command, &shell.LiveIO{Stdout: &out, Stderr: &out})
+	s.runInClusterCopy(at, command, &shell.LiveIO{Stdout: &out, Stderr: &out}, func() bool { return mayWait && out.Len() == 0 })
 	return printable.EscapeText(out.String())
 }
 
-// runInClusterCopy runs a command in a copy of the cluster and returns its exit status.
-func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *shell.LiveIO) (status int) {
+// runInClusterCopy runs a command in a copy of the cluster and returns its exit status. If the command is slow, a line on the terminal's
+// standard error says so. shouldWait is called after a few seconds, and decides whether the command may go on.
+func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *shell.LiveIO, shouldWait func() bool) (status int) {
+	// Both are in virtual time. Heuristics: a healthy cluster answers within the first, and clients give up within the second.
+	const usualDuration, longestWait = 5 * time.Second, 3 * time.Minute
 	r := s.replayRunUpTo(s.Actions, at)
 	defer r.close()
+	r.commandsWithoutOutput = slices.Clone(r.commands)
 	r.Terminal = terminal
 	r.typeCommand(command)
-	const soon = 5 * time.Second // soon is the command's timeout, in virtual time. A heuristic: long enough for any read-only command.
-	r.Advance(r.Now()+soon, func() bool { return !r.IsCommandRunning() })
-	if r.IsCommandRunning() {
-		fmt.Fprintln(terminal.Stderr, "\n(still running after 5 s)")
+	started := r.Now()
+	hasEnded := func() bool { return !r.IsCommandRunning() }
+	r.Advance(started+usualDuration, hasEnded)
+	if !hasEnded() && shouldWait() {
+		r.Advance(started+longestWait, hasEnded)
 	}
+	if took := (r.Now() - started).Round(time.Second); !hasEnded() {
+		fmt.Fprintf(terminal.Stderr, "\n(still running after %s)\n", story.FormatDuration(took))
+	} else if took > usualDuration {
+		fmt.Fprintf(terminal.Stderr, "\n(ended after %s)\n", story.FormatDuration(took))
+	}
+	r.commandsWithoutOutput = r.commands // Closing the run ends them with an error message.
 	return r.ExitStatus()
 }
 
@@ -507,6 +519,7 @@ type InteractiveRun struct {
 	Actions                []Action      // the user's actions in the current branch, oldest first
 	recorder               *story.Recorder
 	commands               []*runner.InteractiveCommand // the commands that the actions have started
+	commandsWithoutOutput  []*runner.InteractiveCommand // the commands whose output is discarded
 	lastCommandStart       time.Duration                // when the most recent command started
 	clientActionCount      int                          // how many of the actions are messages from real clients
 	clock                  time.Duration                // the current time; the last event may be earlier

@@ -14,6 +14,9 @@ import (
 	"ksim/sim/hardware"
 )
 
+// typedFilePattern matches the commands with which people type the content of a file, such as cat > notes.txt.
+var typedFilePattern = regexp.MustCompile(`^\s*(sudo )?(cat\s*>>?|tee( -a)? )\s*[^\s<]+\s*$`)
+
 // runCommand runs a command at the time shown.
 func (c *Cockpit) runCommand(command string) {
 	switch d := c.session.Drill; {
@@ -27,6 +30,10 @@ func (c *Cockpit) runCommand(command string) {
 		c.viewTime = c.session.Now()
 	}
 	c.input.addToHistory(command)
+	if typedFilePattern.MatchString(command) {
+		c.statusMessage = "Not run: a command cannot read the keyboard here, so the file would be empty. Use vi, or add <<EOF."
+		return
+	}
 	command, message := c.session.RunEditorForCommand(c.viewTime, command, c.Editor)
 	if command == "" {
 		c.statusMessage = story.FirstLine(message)
@@ -35,6 +42,8 @@ func (c *Cockpit) runCommand(command string) {
 	c.rewind()
 	first := story.FirstLine(command)
 	c.currentCommand = first
+	c.firstOutputLines = nil
+	c.lastCommandRanInCopy = false
 	c.outputDismissed = false
 	c.commandPaused = false
 	c.fastForwardTarget = nil
@@ -274,7 +283,7 @@ func (c *Cockpit) runWhyCommand(arguments string) {
 // openReadOnlyCommandPage opens a page with the output of a read-only command at the time shown.
 func (c *Cockpit) openReadOnlyCommandPage(command string) {
 	c.openPage = &page{title: "$ " + command, parent: c.openPage, showsWallClock: true, generateText: func(at time.Duration) string {
-		return cmp.Or(c.session.PreviewCommandOutput(at, command), "(no output)")
+		return cmp.Or(c.session.PreviewCommandOutput(at, command, !c.quiz.inProgress()), "(no output)")
 	}}
 	logs := regexp.MustCompile(`^(kubectl logs|ssh \S+ journalctl) `)
 	c.openPage.followTail = logs.MatchString(command) // logs open scrolled to the end

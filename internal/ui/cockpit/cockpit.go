@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"ksim/internal/live/session"
+	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
 )
@@ -43,6 +44,8 @@ type Cockpit struct {
 
 	// The state of the shell commands that the user types.
 	currentCommand          string   // the most recent command
+	firstOutputLines        []string // the command's output while it has no page
+	lastCommandRanInCopy    bool     // the latest command ran in a copy of the cluster, so the shell does not know its exit status
 	outputDismissed         bool     // the user closed the command's output page
 	queuedCommands          []string // pasted commands that have not started yet
 	queuedCommandsSharePage bool     // the queued commands share one output page
@@ -209,19 +212,45 @@ func (c *Cockpit) showOutput() (replacedStatus bool) {
 		return replacedStatus
 	}
 	lines := splitLines(output)
+	const kept = 10_000 // The maximum number of output lines that a page keeps. A heuristic: more than a user will scroll through.
+	all := append(c.firstOutputLines, lines...)
+	c.firstOutputLines = nil
 	switch p := c.openPage; {
 	case p != nil && p.receivingOutput:
-		const kept = 10_000 // The maximum number of output lines that a page keeps. A heuristic: more than a user will scroll through.
 		p.text = append(p.text, lines...)
 		p.text = p.text[max(len(p.text)-kept, 0):]
 		return replacedStatus
-	case len(lines) == 1 || c.outputDismissed || c.inputMode != noKeyContext || p != nil:
+	case len(all) == 1 && c.fitsStatusArea(all[0]) || c.outputDismissed || c.inputMode != noKeyContext || p != nil:
 		c.statusMessage = lines[len(lines)-1]
+		c.firstOutputLines = all[max(len(all)-kept, 0):]
 	default:
-		c.statusMessage, c.openPage = "", &page{title: "$ " + c.currentCommand, text: lines, receivingOutput: true,
+		if len(all) == 1 {
+			all = breakLine(all[0], c.width-2)
+		}
+		c.statusMessage, c.openPage = "", &page{title: "$ " + c.currentCommand, text: all, receivingOutput: true,
 			followTail: c.session.IsCommandRunning()}
 	}
 	return true
+}
+
+// fitsStatusArea reports whether drawFooter would show all of a message.
+func (c *Cockpit) fitsStatusArea(message string) bool {
+	if c.canvas == nil { // Nothing has been drawn yet.
+		return true
+	}
+	isTooWide := func(word string) bool { return layout.Width(word) > c.width-2 }
+	return len(layout.Wrap(message, c.width-2)) <= c.maxStatusLines() && !slices.ContainsFunc(strings.Fields(message), isTooWide)
+}
+
+func (c *Cockpit) maxStatusLines() int { return max(c.height/5, 1) }
+
+// breakLine splits a line into pieces of at most width characters, as a terminal does.
+func breakLine(line string, width int) []string {
+	var pieces []string
+	for piece := range slices.Chunk([]rune(line), max(width, 1)) {
+		pieces = append(pieces, string(piece))
+	}
+	return pieces
 }
 
 // RenderPlainText returns, without colors, the screen that a terminal of the given size would show at the session's present time.

@@ -2,6 +2,7 @@ package cockpit
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -255,6 +256,9 @@ func (c *Cockpit) editInput(key string) {
 	}
 }
 
+// earlierStatusPattern matches a line whose first command uses $? outside of single quotes.
+var earlierStatusPattern = regexp.MustCompile(`^([^;&|\n']|'[^']*')*\$\?`)
+
 // submitInput runs the typed text as a UI command, a drill command or a cluster command. If the text is incomplete, it
 // starts a continuation line.
 func (c *Cockpit) submitInput() {
@@ -271,10 +275,16 @@ func (c *Cockpit) submitInput() {
 		return
 	}
 	c.inputMode = noKeyContext
+	if c.lastCommandRanInCopy && earlierStatusPattern.MatchString(text) {
+		c.input.addToHistory(text)
+		c.statusMessage = "The last command ran in a copy of the cluster, so $? is unknown. Put both on one line: COMMAND; echo $?"
+		return
+	}
 	// While a question is open, commands run on a copy of the cluster so that the answer stays valid.
 	if c.quiz.current != nil || !c.session.Drill.HidesRootCauses() && session.IsReadOnly(text) {
 		c.input.addToHistory(text)
 		c.openReadOnlyCommandPage(text)
+		c.lastCommandRanInCopy = true
 		return
 	}
 	c.queuedCommands, c.queuedCommandsSharePage = append(c.queuedCommands, commands...), len(commands) > 1

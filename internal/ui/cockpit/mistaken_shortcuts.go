@@ -39,7 +39,7 @@ func (c *Cockpit) setShortcutRevert(revert func()) {
 }
 
 // undoMistakenShortcuts is called when the input is submitted. If the latest shortcut letters and the input's first word together spell a
-// command, as in "r" + "m", it prepends those letters to the input and reverts their shortcuts.
+// command or an assignment, as in "r" + "m", it prepends those letters to the input and reverts their shortcuts.
 func (c *Cockpit) undoMistakenShortcuts() {
 	shortcuts := c.recentShortcuts
 	c.recentShortcuts = nil
@@ -50,7 +50,7 @@ func (c *Cockpit) undoMistakenShortcuts() {
 	letters := ""
 	for i, shortcut := range slices.Backward(shortcuts) {
 		letters = shortcut.letter + letters
-		if !isCommandName(letters + word) {
+		if !isCommandName(letters+word) && !isCommonAssignment(letters+word) {
 			continue
 		}
 		for _, mistaken := range slices.Backward(shortcuts[i:]) {
@@ -70,4 +70,14 @@ func isCommandName(word string) bool {
 		udevadm ufw ulimit umask umount unalias unlink unshare unzip update-alternatives update-ca-certificates useradd userdel usermod
 		users uuidgen`)
 	return slices.Contains(shell.CommandNames(), word) || slices.Contains(common, word)
+}
+
+// isCommonAssignment reports whether a word sets a variable whose name begins with a shortcut letter, and that people often use. Any other
+// name could just as well be a shortcut followed by a shorter name.
+func isCommonAssignment(word string) bool {
+	common := strings.Fields(`name names namespace new next node nodes now ns num number ready release replicas res resource result rev
+		revision role root rs uid unit uri url user username users`)
+	name, _, isAssignment := strings.Cut(word, "=")
+	firstPart, _, _ := strings.Cut(name, "_")
+	return isAssignment && slices.Contains(common, strings.TrimRight(firstPart, "0123456789"))
 }

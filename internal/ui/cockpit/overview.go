@@ -98,7 +98,7 @@ func (c *Cockpit) drawFooter() {
 		c.drawPrompt(y)
 	case c.statusMessage != "":
 		lines := layout.Wrap(c.statusMessage, c.width-2)
-		c.overlay(y, styleAction, lines[:min(len(lines), max(c.height/5, 1))]...)
+		c.overlay(y, styleAction, lines[:min(len(lines), c.maxStatusLines())]...)
 	case filter != "":
 		c.drawText(x, y, styleDim, "/"+filter+"   only matching lines are shown; esc shows all")
 	case c.session.Shell().HasNestedShell():

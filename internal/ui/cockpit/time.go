@@ -137,6 +137,8 @@ func (c *Cockpit) goTo(to time.Duration) {
 	switch {
 	case to <= c.session.Now():
 		c.viewTime = to
+	case c.quiz.current != nil:
+		c.statusMessage = "Answer the question first (n). Until then the clock stands still."
 	case to > maxFastForward:
 		c.statusMessage = "that is later than " + formatClock(maxFastForward)
 	default:
