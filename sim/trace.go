@@ -262,19 +262,26 @@ func (t *Trace) RecoveryEventOf(id EventID) EventID { return t.RecoveryEventOn("
 
 // RecoveryEventOn is like RecoveryEventOf, but prefers the event that ended the outage for the named machine.
 func (t *Trace) RecoveryEventOn(machine string, id EventID) EventID {
+	// A program's restart is the recovery if the outage that made it fail, at failedAt, was not repaired afterward, or if it took a later
+	// command.
+	var restart, failedAt EventID
 	for id != 0 {
-		end := cmp.Or(t.recoveries[outageKey{cause: id, machine: machine}], t.recoveries[outageKey{cause: id}],
-			t.recoveries[outageKey{cause: id, isProgramFailure: true}])
-		if end != 0 {
+		if end := cmp.Or(t.recoveries[outageKey{cause: id, machine: machine}], t.recoveries[outageKey{cause: id}]); end > failedAt {
+			if t.OriginOf(restart) > end {
+				return restart
+			}
 			return end
+		}
+		if by := t.recoveries[outageKey{cause: id, isProgramFailure: true}]; by != 0 && restart == 0 {
+			restart, failedAt = by, id
 		}
 		cause := t.Event(id).Cause
 		if cause >= id {
-			return 0
+			break
 		}
 		id = cause
 	}
-	return 0
+	return restart
 }
 
 // Emit adds an event to the trace and returns its ID. It sets the time, and defaults the cause to the current cause and

@@ -310,6 +310,9 @@ func (d *Disk) spaceChanged() {
 	d.reportedLargeBytes, d.lastSpaceChange = d.space.largeFileBytes, k.Cause()
 	if full != d.full {
 		d.machine.datacenter.WakePeriodicCheckers()
+		if !full {
+			k.Trace().RecordRecovery(d.fullCause, k.Cause())
+		}
 		d.full = full
 		d.fullSince = k.Now()
 		d.fullCause = k.Cause()

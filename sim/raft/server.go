@@ -86,6 +86,7 @@ type Server struct {
 	lastLeaderContact     sim.Time    // when the last message from the leader arrived
 	electionDeadline      sim.Time    // when the member will campaign; for observers
 	leaderLostEvent       sim.EventID // the trace event for losing the leader
+	latestLeaderLostEvent sim.EventID // like leaderLostEvent, but kept when there is a new leader
 	silentLeaderID        uint64      // the leader whose silence made the member campaign; 0 once it has a leader again
 	quorumLost            bool
 	startedAt             sim.Time

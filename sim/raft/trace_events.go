@@ -48,8 +48,7 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 			event.Setting, event.Wait = "election-timeout", s.config.ElectionTimeout
 		}
 		event.Reason, event.Message = reason, text
-		s.leaderLostEvent = s.scope.Emit(event)
-		s.kernel.SetCause(s.leaderLostEvent)
+		s.emitLeaderLoss(event)
 	case s.lead == etcdraft.None && wasLead != etcdraft.None:
 		event := sim.Event{Level: sim.LevelDetail, Reason: "LostLeader", Object: "etcdmember/" + s.config.Name}
 		if s.role == etcdraft.StatePreCandidate || s.role == etcdraft.StateCandidate {
@@ -59,12 +58,18 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 			event.Message = fmt.Sprintf("%s has not heard from the leader for %s and starts an election", name,
 				event.Wait.Round(100*time.Millisecond))
 		}
-		s.leaderLostEvent = s.scope.Emit(event)
-		s.kernel.SetCause(s.leaderLostEvent)
+		s.emitLeaderLoss(event)
 	case s.lead != etcdraft.None && wasLead == etcdraft.None:
 		s.emitQuorumRegained()
 		s.leaderLostEvent = 0
 	}
+}
+
+// emitLeaderLoss emits the event with which the member has lost its leader, and makes it the current cause.
+func (s *Server) emitLeaderLoss(event sim.Event) {
+	s.leaderLostEvent = s.scope.Emit(event)
+	s.latestLeaderLostEvent = s.leaderLostEvent
+	s.kernel.SetCause(s.leaderLostEvent)
 }
 
 // peerSilenceCause returns the trace event that may explain why a member has sent nothing since the given time: a cluster ID
@@ -94,7 +99,8 @@ func (s *Server) peerFirewallCause(x *peer, m *hardware.Machine, since sim.Time)
 
 // stallCause returns the trace event that may explain why the member has made no progress since the given time, or 0 if
 // unknown. It checks in order whether the leader was unreachable, whether a majority was unreachable (returning the
-// fault that broke the quorum), whether the member's own disk was slow, and whether its last leader is still unreachable.
+// fault that broke the quorum), whether the member's own disk was slow, whether its last leader is still unreachable, and
+// whether it has lost a leader since, and with it the proposals that it had forwarded.
 func (s *Server) stallCause(since sim.Time) sim.EventID {
 	if s.cluster == nil { // the member is still starting
 		return 0
@@ -120,6 +126,9 @@ func (s *Server) stallCause(since sim.Time) sim.EventID {
 	}
 	if s.silentLeaderID != etcdraft.None { // Check the last leader too: the other members may still follow it while this one cannot reach it.
 		return s.peerSilenceCause(s.silentLeaderID, since)
+	}
+	if lost := s.latestLeaderLostEvent; lost != 0 && s.kernel.Trace().TimeOf(lost) >= since {
+		return lost
 	}
 	return 0
 }

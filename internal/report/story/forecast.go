@@ -255,6 +255,10 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 	return rank, name, predicate
 }
 
+// maxReplacementDelay is how soon after an eviction a controller must create the replacement for both to count as one event. A heuristic:
+// a controller that works is faster, even at its rate limit.
+const maxReplacementDelay = 30 * time.Second
+
 // podVerbPhrase describes what an event means for the given pod. The last argument is the generic wording, used as a
 // fallback.
 func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, phrase string) string {
@@ -277,7 +281,7 @@ func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, phrase string)
 			return "is deleted and not replaced"
 		case objectKind(p.Owner) == "statefulset":
 			return "is marked for deletion, but not replaced until {it is|they are} gone"
-		case next == nil:
+		case next == nil || next.CreatedAt.Sub(e.T) > maxReplacementDelay: // A late replacement gets an entry of its own.
 			return "is deleted"
 		}
 		o.alreadyReportedPods[next.Name] = true

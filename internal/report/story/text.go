@@ -241,7 +241,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading" && e.Reason != "MembershipChanged"
 			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != howEvictionCanceled &&
 				(ask.wordingVariant == "" || eventWordingVariant(e) == ask.wordingVariant) && !run.isHealthCheckEvent(e) &&
-				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e)
+				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e) && !run.createsShortLivedPod(e)
 		})
 		if e == nil {
 			continue
@@ -261,6 +261,14 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	return nil
 }
 
+// createsShortLivedPod reports whether e is the creation of a pod that is deleted at once. "ksim why" would explain the deletion instead.
+func (run *RunRecord) createsShortLivedPod(e *sim.Event) bool {
+	return e.Reason == "SuccessfulCreate" && slices.ContainsFunc(run.Pods, func(p *PodLifecycle) bool {
+		deletedAt := min(p.MarkedForDeletionAt, p.RemovedAt)
+		return p.Name == e.Related && deletedAt >= e.T && deletedAt <= e.T.Add(time.Second)
+	})
+}
+
 // scenarioArgForEvent returns the scenario argument of a "ksim why" command that explains event e. It appends the event's time if more
 // happened to the object afterward, and the end of the run if the user has stopped it early.
 func (run *RunRecord) scenarioArgForEvent(e *sim.Event, object string) string {
@@ -270,15 +278,16 @@ func (run *RunRecord) scenarioArgForEvent(e *sim.Event, object string) string {
 		return o.Object == object && o.T.Sub(e.T) > same && o.Reason != "PodGone"
 	}
 	isDeleted := objectKind(object) == "node" && run.IndexStates().At(NodeChange, objectBaseName(object), neverHappenedTime).State == NodeDeleted
-	// A later successful eviction is not a significant event and may be missing from run.Trace, so check the pod's lifecycle.
-	if e.Reason == "EvictionRefused" {
+	// A later deletion or successful eviction is not a significant event and may be missing from run.Trace, so check the pod's lifecycle.
+	if e.Reason == "EvictionRefused" || e.Reason == "SuccessfulCreate" {
 		isDeleted = slices.ContainsFunc(run.Pods, func(p *PodLifecycle) bool { return p.Name == object && (!p.Exists() || p.IsTerminating()) })
 	}
+	isNameReused := slices.ContainsFunc(run.Pods, func(p *PodLifecycle) bool { return p.Name == object && p.CreatedAt.Sub(e.T) > time.Second })
 	at := FormatClock(e.T.Sub(run.Start) + time.Second)
 	switch {
 	case run.Paused:
 		return run.Word()
-	case isDeleted || slices.ContainsFunc(run.Trace, later):
+	case isDeleted || isNameReused || slices.ContainsFunc(run.Trace, later):
 	case run.StoppedByUser: // More may happen to the object in the rest of the scenario.
 		at = FormatClock(run.Duration)
 		if run.Duration%time.Second != 0 {

@@ -505,10 +505,40 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 			return "is not renewed: " + what, cause
 		}
 	}
+	if member, isMember := strings.CutPrefix(object, "etcdmember/"); isMember {
+		if cause := m.powerLossEvent(member, now); cause != nil {
+			if last := lastEventUntil(m.eventsByObject[object], now); last != nil && (last.Reason == "MemberStopped" || last.Reason == "MemberFailed") {
+				cause = nil // The member had stopped before, for a reason that will still be there when the machine starts.
+			}
+			return "does not run: its machine is off", cause
+		}
+	}
+	if text, cause := m.describeAbandonedLock(object, now); text != "" {
+		return text, cause
+	}
 	if text := m.describePendingDeletion(object, now); text != "" {
 		return text, nil
 	}
 	return m.describeMissingPods(object, now)
+}
+
+// describeAbandonedLock says that the last holder of a component's leader election Lease is off, and returns the event that turned it off.
+// It returns "" for other objects, and if the component has a leader.
+func (r *runIndex) describeAbandonedLock(object string, now sim.Time) (text string, cause *sim.Event) {
+	component, isLock := strings.CutPrefix(object, "lease/kube-system/")
+	if !isLock {
+		return "", nil
+	}
+	lost := r.At(LeaderChange, component, now)
+	if !lost.Leaderless() {
+		return "", nil
+	}
+	for _, holder := range r.At(LeaderChange, component, lost.Time-1).Leaders {
+		if cause := r.powerLossEvent(holder, now); cause != nil && cause.T <= lost.Time { // A later power loss explains nothing.
+			return "is not renewed: its last holder, " + holder + ", is off", cause
+		}
+	}
+	return "", nil
 }
 
 // describePendingDeletion says what delays the removal of an object other than a pod. It returns "" unless the object is marked for
@@ -932,7 +962,8 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		found = matchObjects(name, workloadsAndPods(r))
 	}
 	if len(found) == 0 {
-		if probe := findFirst(r.Traffic, func(t *runner.TrafficResult) bool { return "traffic/"+t.Name == name }); probe != nil {
+		probeName := strings.TrimPrefix(name, "traffic/")
+		if probe := findFirst(r.Traffic, func(t *runner.TrafficResult) bool { return t.Name == probeName }); probe != nil {
 			return r.explainFirstFailedRequest(probe, at, verbose)
 		}
 		known := filter(all, func(object string) bool {

@@ -341,6 +341,7 @@ func (p *trafficProbe) recordServiceOutcome(s *probeRequest, resp any, err error
 	s.couldPickDeadEndpoint = p.isUnreachable(s.route.Machine)
 	p.blameOutdatedRule(s)
 	p.blameServiceChange(s)
+	p.blameAbsentKubelet(s, err)
 	p.recordOutcome(s, s.clientError+p.explainMissingDestination(s.route, err))
 }
 

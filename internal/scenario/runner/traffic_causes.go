@@ -2,6 +2,7 @@ package runner
 
 import (
 	"cmp"
+	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -56,6 +57,22 @@ func (p *trafficProbe) blameServiceChange(s *probeRequest) {
 	}
 	if s.serviceChangeEvent != 0 && k.Trace().TimeOf(s.serviceChangeEvent) > p.process.StartedAt() {
 		k.SetCause(s.serviceChangeEvent)
+	}
+}
+
+// blameAbsentKubelet makes the exit of a kubelet the trace cause of a request that got no answer from a pod on its machine, and has no
+// other cause. Without the kubelet, nothing restarts the pod or reports that it is gone.
+func (p *trafficProbe) blameAbsentKubelet(s *probeRequest, err error) {
+	k := p.run.Kernel
+	if s.route.Machine == nil || k.Cause() != s.proxyRuleEvent || errors.Is(err, hardware.ErrRefused) {
+		return
+	}
+	if slices.ContainsFunc(s.route.Machine.Processes(), func(process *hardware.Process) bool { return process.Name == "kubelet" }) {
+		return
+	}
+	sent := p.run.Start.Add(s.sentAt)
+	if outage := s.route.Machine.DowntimeCause("kubelet", sent); outage > s.proxyRuleEvent && k.Trace().TimeOf(outage) <= sent {
+		k.SetCause(outage)
 	}
 }
 
@@ -164,7 +181,37 @@ func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
 	if p.spec.Service != "" {
 		return cmp.Or(p.networkPolicyRepairEvent(s), repair)
 	}
-	return cmp.Or(p.laterControlPlaneRepair(s, repair), repair)
+	repair = cmp.Or(p.laterControlPlaneRepair(s, repair), repair)
+	trace := p.run.Kernel.Trace()
+	start := p.run.Start.Add(s.From)
+	if fault := trace.OriginOf(s.startCause); fault != 0 { // The first failed request may have been sent just before the fault.
+		start = max(start, trace.TimeOf(fault))
+	}
+	origin := trace.OriginOf(repair)
+	if origin != 0 && trace.TimeOf(origin) > start {
+		return repair
+	}
+	// The repair goes back to the fault itself, as the restart of a victim does, or to nothing. A later command is the better explanation.
+	if byCommand := p.lastChangeDuring(s, start+1, "QuorumRegained", "AlarmDisarmed"); byCommand != 0 {
+		return byCommand
+	}
+	if origin == 0 { // Nothing was repaired, so the cluster has worked around the fault.
+		return cmp.Or(p.lastChangeDuring(s, p.run.Start, "ServerDown", "ServerUp", "BecameLeader", "BecameMaster"), repair)
+	}
+	return repair
+}
+
+// lastChangeDuring returns the last event during an outage that has one of the reasons, and goes back to a fault or command at the given
+// time or later. It returns 0 if there is none.
+func (p *trafficProbe) lastChangeDuring(s *Outage, causedFrom sim.Time, reasons ...string) sim.EventID {
+	trace := p.run.Kernel.Trace()
+	return p.lastEventBetween(p.run.Start.Add(s.From), p.run.Start.Add(s.endObservedAt), func(e sim.Event) bool {
+		if !slices.Contains(reasons, e.Reason) {
+			return false
+		}
+		origin := trace.OriginOf(e.Cause)
+		return origin != 0 && trace.TimeOf(origin) >= causedFrom
+	})
 }
 
 // networkPolicyRepairEvent returns the write that ended an outage if a NetworkPolicy had caused it, or else 0. That is a change of the same

@@ -71,9 +71,9 @@ func CountVar(flags *pflag.FlagSet, p *int, name string, value int, usage string
 // TimeVar declares a flag for a virtual time from 0 to scenario.MaxDuration. *p stays nil if the flag is not given.
 func TimeVar(flags *pflag.FlagSet, p **time.Duration, name, usage string) {
 	parse := func(text string) error {
-		t, err := time.ParseDuration(text)
-		if err != nil {
-			return errors.New("want a time such as 90s or 7m12s")
+		t, isTime := scenario.ParseScenarioTime(text)
+		if !isTime && t >= 0 { // A negative duration gets the message below.
+			return errors.New("want a time such as 90s or 7m12s, or 7:12")
 		}
 		if t < 0 || t > scenario.MaxDuration {
 			return fmt.Errorf("--%s: %s, want a time from 0s to %s", name, text, scenario.FormatDuration(scenario.MaxDuration))

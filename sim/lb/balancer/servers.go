@@ -332,19 +332,30 @@ func (b *balancer) countUpServers() int {
 	return n
 }
 
-// noResponseCause returns the trace event that may explain why a server has not responded since the given time.
+// noResponseCause returns the trace event that may explain why a server has not responded since the given time. Servers that were already
+// marked down then count only if nothing is wrong with the others, and of their outages the latest one does.
 func (b *balancer) noResponseCause(since sim.Time) sim.EventID {
-	var firewall sim.EventID
+	const slowLinkDelay = time.Second // A heuristic: a shorter delay does not make a client give up.
+	trace := b.process.Kernel().Trace()
+	var obstacle, ofDownServer sim.EventID
 	for _, s := range b.servers {
-		if m := s.machine(); m != nil {
-			if id := b.process.NoResponseCause(m, "kube-apiserver", since); id != 0 {
-				return id
-			}
-			_, port, _ := hardware.SplitAddress(s.address) // cannot fail: the parser has validated the address
-			firewall = cmp.Or(firewall, b.process.Machine().FirewallCause(m, port, since))
+		m := s.machine()
+		if m == nil {
+			continue
+		}
+		_, port, _ := hardware.SplitAddress(s.address) // cannot fail: the parser has validated the address
+		outage := b.process.NoResponseCause(m, "kube-apiserver", since)
+		onPath := cmp.Or(b.process.Machine().FirewallCause(m, port, since), b.process.Machine().SlowLinkCause(m, slowLinkDelay, since))
+		switch {
+		case !s.up && s.lastTransitionEvent != 0 && trace.TimeOf(s.lastTransitionEvent) < since:
+			ofDownServer = max(ofDownServer, cmp.Or(outage, onPath))
+		case outage != 0:
+			return outage
+		default:
+			obstacle = cmp.Or(obstacle, onPath)
 		}
 	}
-	return firewall
+	return cmp.Or(obstacle, ofDownServer)
 }
 
 // lastTransitionEvent returns the most recent up or down event of any server. When all servers are down, it explains

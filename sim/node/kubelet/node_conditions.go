@@ -170,7 +170,7 @@ func (n *nodeStatusUpdater) setMachineInfo(status *corev1.NodeStatus) (changed b
 		n.rebooted = true
 		n.kubelet.recordNodeEvent(corev1.EventTypeWarning, "Rebooted",
 			fmt.Sprintf("Node %s has been rebooted, boot id: %s", n.kubelet.config.nodeName, n.systemInfo.BootID),
-			sim.Event{Level: sim.LevelDetail})
+			sim.Event{Level: sim.LevelDetail, Cause: n.kubelet.startTraceEvent})
 	}
 	if status.NodeInfo != n.systemInfo {
 		status.NodeInfo, changed = n.systemInfo, true

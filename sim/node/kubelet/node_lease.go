@@ -228,8 +228,11 @@ func (c *leaseController) createForNode(node *corev1.Node) {
 
 func (c *leaseController) onWritten(answer *api.Response) {
 	c.latest, c.lastRenewed = answer.Object.(*coordinationv1.Lease), c.kubelet.kernel.Now()
-	c.failureTraced = false
 	c.kubelet.refreshSkippedVolumes()
+	if c.failureTraced { // Later renewals are routine, and not an effect of the outage.
+		c.failureTraced = false
+		c.kubelet.kernel.SetCause(c.kubelet.startTraceEvent)
+	}
 	c.scheduleNext()
 }
 

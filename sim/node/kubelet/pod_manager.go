@@ -255,6 +255,9 @@ func (kl *Kubelet) mirrorPodChanged(mirror *corev1.Pod, gone bool) {
 func (kl *Kubelet) rejectPod(pod *corev1.Pod, rejected *admissionRejection) {
 	// A starting kubelet runs admission again for all its pods, so its start is the cause of rejecting a pod that was already there.
 	kl.kernel.SetCause(max(kl.kernel.Cause(), kl.startTraceEvent))
+	if pressure := kl.evictionManager.thresholdChangeEvent; rejected.reason == evictedReason && pressure != 0 {
+		kl.kernel.SetCause(pressure)
+	}
 	trace := sim.Event{Level: traceLevelFor(pod), How: "Rejected"}
 	kl.kernel.SetCause(kl.recordPodEvent(pod, corev1.EventTypeWarning, rejected.reason, rejected.message, trace))
 	message := kl.options.Release.RejectedPodPrefix + rejected.message
