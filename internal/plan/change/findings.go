@@ -438,7 +438,8 @@ func (c *checker) leftOutNote() []string {
 			others = append(others, strings.Replace(m.name, "//", "/", 1))
 		}
 	}
-	return noteListingNames("Like kubectl apply, the check deletes nothing, so what the change leaves out stays as it is: %s.", append(names, others...))
+	names = append(names, others...)
+	return noteListingNames("Like kubectl apply, the check deletes nothing, so what the change leaves out stays as it is: %s.", names)
 }
 
 // leftOutAutoscalerNote names the HorizontalPodAutoscalers of the old manifests that the change leaves out although it contains their

@@ -197,7 +197,8 @@ func (all *manifests) disconnectsService(m *manifest) bool {
 	}
 	// Controllers add these labels to pods, so no template has them.
 	selector := maps.Clone(service.Spec.Selector)
-	for _, key := range []string{appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel, appsv1.StatefulSetRevisionLabel, appsv1.DefaultDeploymentUniqueLabelKey} {
+	for _, key := range []string{appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel, appsv1.StatefulSetRevisionLabel,
+		appsv1.DefaultDeploymentUniqueLabelKey} {
 		delete(selector, key)
 	}
 	wasConnected := false
