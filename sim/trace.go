@@ -262,8 +262,8 @@ func (t *Trace) RecoveryEventOf(id EventID) EventID { return t.RecoveryEventOn("
 
 // RecoveryEventOn is like RecoveryEventOf, but prefers the event that ended the outage for the named machine.
 func (t *Trace) RecoveryEventOn(machine string, id EventID) EventID {
-	// A program's restart is the recovery if the outage that made it fail, at failedAt, was not repaired afterward, or if it took a later
-	// command.
+	// restart is the restart of the first failed program in the chain, and failedAt is its failure. A later repair of the underlying fault
+	// is the better explanation, unless the program was restarted by a command that came after that repair.
 	var restart, failedAt EventID
 	for id != 0 {
 		if end := cmp.Or(t.recoveries[outageKey{cause: id, machine: machine}], t.recoveries[outageKey{cause: id}]); end > failedAt {

@@ -225,7 +225,7 @@ func (c *Cockpit) showOutput() (replacedStatus bool) {
 		c.firstOutputLines = all[max(len(all)-kept, 0):]
 	default:
 		if len(all) == 1 {
-			all = breakLine(all[0], c.width-2)
+			all = hardWrap(all[0], max(c.width-2, 1))
 		}
 		c.statusMessage, c.openPage = "", &page{title: "$ " + c.currentCommand, text: all, receivingOutput: true,
 			followTail: c.session.IsCommandRunning()}
@@ -243,15 +243,6 @@ func (c *Cockpit) fitsStatusArea(message string) bool {
 }
 
 func (c *Cockpit) maxStatusLines() int { return max(c.height/5, 1) }
-
-// breakLine splits a line into pieces of at most width characters, as a terminal does.
-func breakLine(line string, width int) []string {
-	var pieces []string
-	for piece := range slices.Chunk([]rune(line), max(width, 1)) {
-		pieces = append(pieces, string(piece))
-	}
-	return pieces
-}
 
 // RenderPlainText returns, without colors, the screen that a terminal of the given size would show at the session's present time.
 func RenderPlainText(s *session.Session, width, height int) string {
