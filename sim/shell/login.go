@@ -175,11 +175,12 @@ func connectSSH(c *programCall, name string, settings []string) int {
 // runRemote runs statements on the session's machine while process p waits on the calling machine. It returns their
 // exit status.
 func (s *Session) runRemote(p *sim.Proc, streams program.Streams, list []*syntax.Stmt) int {
-	if !s.Machine.Booted() {
+	hasRebooted := s.login != nil && s.Machine.BootCount() != s.bootCountAtLogin
+	if !s.Machine.Booted() || hasRebooted {
 		return s.reportConnectionLost(streams)
 	}
 	if s.login != nil && s.login.IsAlive != nil && !s.login.IsAlive() {
-		s.closed = true
+		s.closed, s.lostConnection = true, true
 		fmt.Fprintln(streams.Stderr, "command terminated with exit code 137")
 		return program.ExitKilled
 	}
@@ -204,6 +205,6 @@ func (s *Session) runRemote(p *sim.Proc, streams program.Streams, list []*syntax
 
 func (s *Session) reportConnectionLost(streams program.Streams) int {
 	c := programCall{Streams: streams, Env: s.Environment}
-	s.closed = true
+	s.closed, s.lostConnection = true, true
 	return c.Failf(exitSSHFailed, "Connection to %s closed by remote host.", s.Machine.Name)
 }

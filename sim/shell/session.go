@@ -28,6 +28,10 @@ type Session struct {
 	runningScript *scriptRun
 	// readsStartupFiles is true for an interactive shell until it has read ~/.bashrc.
 	readsStartupFiles bool
+	// bootCountAtLogin identifies the boot of the machine in which a nested session was opened. A reboot ends the session.
+	bootCountAtLogin int
+	// lostConnection is true if the last statements ended because this session, or one nested in it, lost its machine or container.
+	lostConnection bool
 }
 
 // LiveIO connects a running command to a user's terminal: it streams the output and supplies typed input.
@@ -51,7 +55,8 @@ func NewSession(cluster admin.Cluster, machine string) *Session {
 
 // Fork returns a second session with the same machine and environment, including any nested ssh sessions.
 func (s *Session) Fork() *Session {
-	twin := &Session{Shell: s.Shell.Fork(), LiveIO: s.LiveIO, login: s.login, readsStartupFiles: s.readsStartupFiles}
+	twin := &Session{Shell: s.Shell.Fork(), LiveIO: s.LiveIO, login: s.login, readsStartupFiles: s.readsStartupFiles,
+		bootCountAtLogin: s.bootCountAtLogin}
 	if s.nestedSession != nil {
 		twin.nestedSession = s.nestedSession.Fork()
 	}
@@ -66,6 +71,7 @@ func newSessionInEnv(env *program.Environment) *Session {
 func newLoginSession(login *program.NestedShell) *Session {
 	s := newSessionInEnv(login.Env)
 	s.login = login
+	s.bootCountAtLogin = s.Machine.BootCount()
 	s.readsStartupFiles = true
 	if login.FindProgram != nil {
 		s.Shell.FindProgram = login.FindProgram
@@ -234,9 +240,10 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	s.Exited = false
 	s.MetUnsetVariable = false
+	s.lostConnection = false
 	cause := p.Kernel().Cause()
 	s.readStartupFiles(p, io)
-	skipsLine := false
+	skipsLine, isLineForLostMachine := false, false
 	for i := 0; i < len(list) && !s.Exited; i++ {
 		p.SetCause(cause)
 		stderrBefore := 0
@@ -244,8 +251,15 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 			s.runningScript.transcript.startCommand()
 			stderrBefore = s.runningScript.stderr.text.Len()
 		}
-		skipsLine = skipsLine && list[i].Pos().Line() == list[i-1].End().Line()
+		if i > 0 && list[i].Pos().Line() != list[i-1].End().Line() {
+			skipsLine, isLineForLostMachine = false, false
+		}
 		if skipsLine {
+			continue
+		}
+		// A command that was meant for a lost machine must not run on another. Faults do not depend on where they are typed.
+		if isLineForLostMachine && !hasOnlyFaultCommands(&syntax.File{Stmts: list[i : i+1]}) {
+			fmt.Fprintf(io.Stderr, "ksim: not run, because the connection is closed: %s\n", formatOnOneLine(list[i]))
 			continue
 		}
 		nested := s.nestedSession
@@ -259,6 +273,8 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 			}
 		} else {
 			s.LastExitStatus = nested.runRemote(p, io, list[i:i+1])
+			s.lostConnection = nested.lostConnection
+			isLineForLostMachine = isLineForLostMachine || nested.lostConnection
 			if nested.closed {
 				s.nestedSession = nil
 				s.finishLogin(p, nested.login, io)
