@@ -55,6 +55,8 @@ const IndefiniteDelayEnd = sim.Time(1<<63 - 1)
 type DelayLog struct {
 	Limit
 	Delays []Delay
+
+	scope *sim.Scope // the scope of the limiter
 }
 
 type delayLogsKey struct{}
@@ -65,11 +67,21 @@ func delayLogsOf(k *sim.Kernel) *[]*DelayLog {
 
 // NewDelayLog returns an empty log for a limiter that lives in the given scope, and adds it to the simulation's DelayLogs.
 func NewDelayLog(scope *sim.Scope, limit Limit) *DelayLog {
-	l := &DelayLog{Limit: limit}
+	l := &DelayLog{Limit: limit, scope: scope}
 	all := delayLogsOf(scope.Kernel())
 	*all = append(*all, l)
 	scope.OnKill(func() { l.EndAt(scope.Now()) })
 	return l
+}
+
+// EndDelaysOfPausedInstances ends the ongoing delays of a component's paused processes. It is called when another instance takes over
+// their work, which then no longer waits for them.
+func EndDelaysOfPausedInstances(k *sim.Kernel, component string) {
+	for _, l := range *delayLogsOf(k) {
+		if l.Component == component && l.scope.Frozen() {
+			l.EndAt(k.Now())
+		}
+	}
 }
 
 // DelayLogs returns a copy of the logs that have delays, in the order of their creation.
@@ -77,7 +89,7 @@ func DelayLogs(k *sim.Kernel) []DelayLog {
 	var logs []DelayLog
 	for _, l := range *delayLogsOf(k) {
 		if len(l.Delays) > 0 {
-			logs = append(logs, DelayLog{l.Limit, slices.Clone(l.Delays)})
+			logs = append(logs, DelayLog{Limit: l.Limit, Delays: slices.Clone(l.Delays)})
 		}
 	}
 	return logs

@@ -68,6 +68,37 @@ func TestEveryWayToLoseManyNodesGivesCountsOverTime(t *testing.T) {
 	}
 }
 
+func TestPendingPodsOfManyNodesKeepTheirDifferentReasons(t *testing.T) {
+	const evictAtOnce = "tolerations: [{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 0}],"
+	manifests := []string{manyPods("port", 20, evictAtOnce, onePerNode), manyPods("cpu", 20, evictAtOnce, "resources: {requests: {cpu: 3}},")}
+	run := simulatedRun(t, "duration: 4m\ncluster: {topology: single, workers: 20}", manifests, "1s fault crash worker-{1..10}")
+	assert.Contains(t, timelineOf(run), "Insufficient cpu")
+	assert.Contains(t, timelineOf(run), "free ports")
+	assert.NotContains(t, timelineOf(run), "the same for 1 more workload")
+}
+
+func TestAPausedLeaderDelaysNoEvictionsAfterAnotherHasTakenOver(t *testing.T) {
+	run := simulatedRun(t, "duration: 4m\ncluster: {controlPlanes: 3, workers: 12}", nil, "1s fault crash worker-{1..10}",
+		"80s fault pause holder/kube-controller-manager --for 30m", "2m fault start worker-{1..10}")
+	limits := story.DescribeLargeFailure(run).RateLimits
+	require.NotEmpty(t, limits)
+	for _, limit := range limits {
+		assert.False(t, limit.Ongoing, limit.Kind)
+	}
+}
+
+func TestACrashLoopIsNoNewFault(t *testing.T) {
+	run := simulatedRun(t, "duration: 5m\ncluster: {topology: single, workers: 12}", nil,
+		"1s for i in {1..10}; do ssh worker-$i 'rm /var/lib/kubelet/config.yaml; systemctl restart kubelet'; done")
+	assert.Empty(t, story.DescribeLargeFailure(run).Unfinished)
+}
+
+func TestReplacementsThatAQuotaRefusesMayStillCome(t *testing.T) {
+	manifests := []string{"{apiVersion: v1, kind: ResourceQuota, metadata: {name: q}, spec: {hard: {pods: '20'}}}", manyPods("web", 20, "", "")}
+	run := simulatedRun(t, "duration: 9m\ncluster: {topology: single, workers: 20}", manifests, "1s fault crash worker-{1..10}")
+	assert.Contains(t, story.DescribeLargeFailure(run).Unfinished, "a ReplicaSet could not create the replacements")
+}
+
 func TestQuestionAboutARefusedEvictionNamesItsTimeIfThePodLeavesLater(t *testing.T) {
 	for lastStep, stays := range map[string]bool{"true": true, "kubectl delete pdb web": false} {
 		run := simulatedRun(t, "duration: 1m\ncluster: {topology: single, workers: 1}", []string{manyPods("web", 1, "", "")},

@@ -12,6 +12,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
 )
 
 // This file detects whether a run ended while a failure of many nodes was still in progress.
@@ -194,12 +195,10 @@ func (r *runIndex) maxDetectionTime() time.Duration {
 // pods, or returns "". began is when the failure started.
 func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) string {
 	end := r.run.Start.Add(r.run.Duration)
-	lastFault, lastRepair, controlPlane := began, began, r.machinesOfControlPlane()
+	// Look at state changes as well as injected faults, because a command can also cause a fault, for example by stopping a kubelet.
+	lastFault := max(began, r.lastLastingFaultChange())
+	lastRepair, controlPlane := began, r.machinesOfControlPlane()
 	for _, c := range r.run.Changes {
-		// Look at state changes as well as injected faults, because a command can also cause a fault, for example by stopping a kubelet.
-		if c.Kind == FaultChange {
-			lastFault = max(lastFault, c.Time)
-		}
 		isRepair := c.Kind == FaultChange && len(c.Faults) == 0 || c.Kind == PowerChange && c.State == MachineUp
 		if isRepair && controlPlane[c.Name] {
 			lastRepair = max(lastRepair, c.Time)
@@ -248,6 +247,8 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	case r.isJobAwaitingReplacements(hit, began):
 		return "a Job had not replaced all of its lost pods (its backoff delay doubles with each pod that it loses)"
+	case r.isReplicaSetRetrying(hit, began, end):
+		return "a ReplicaSet could not create the replacements of lost pods, and was still retrying (at intervals of up to 17 min)"
 	case slices.ContainsFunc(r.run.Result.LaggingNodes.PressureEnding, func(node string) bool { return hit[node] }):
 		return "a kubelet still reported disk or memory pressure, which it does for a while after the cause is gone " +
 			"(evictionPressureTransitionPeriod, 5 min by default)"
@@ -257,6 +258,36 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return "pods that had already finished were still due to be evicted"
 	}
 	return ""
+}
+
+// lastLastingFaultChange returns when the faults of any machine last changed. It ignores the moments for which a crash-looping service
+// runs, because they change nothing.
+func (r *runIndex) lastLastingFaultChange() (last sim.Time) {
+	const moment = 2 * time.Second                  // A heuristic: longer than a program needs to reject its configuration.
+	for key, changes := range r.changesByProperty { // any order: the loop only finds the latest time
+		if key.kind != FaultChange {
+			continue
+		}
+		i := len(changes) - 1
+		for i >= 2 && changes[i].Time.Sub(changes[i-1].Time) < moment && changes[i].Faults.Has(hardware.FaultServiceStopped) &&
+			slices.EqualFunc(changes[i].Faults, changes[i-2].Faults, hardware.Fault.Equal) {
+			i -= 2
+		}
+		last = max(last, changes[i].Time)
+	}
+	return last
+}
+
+// isReplicaSetRetrying reports whether a ReplicaSet that has recently lost a pod on one of the nodes failed in its latest attempt to
+// create a pod. It may still succeed, because a quota stops counting a Terminating pod after its grace period.
+func (r *runIndex) isReplicaSetRetrying(nodes map[string]bool, began, end sim.Time) bool {
+	// A heuristic: the quota controller's resync period (5 min), the longest delay between two attempts (1000 s), and a grace period.
+	const recently = 25 * time.Minute
+	return slices.ContainsFunc(r.run.Pods, func(p *PodLifecycle) bool {
+		lostAt := min(p.MarkedForDeletionAt, p.RemovedAt)
+		isRecentLoss := nodes[p.Node] && lostAt != neverHappenedTime && lostAt >= began && end.Sub(lostAt) < recently
+		return isRecentLoss && objectKind(p.Owner) == "replicaset" && r.isPodCreationRefusedSince(p.Owner, lostAt)
+	})
 }
 
 // describeUnsettledPods counts the pods that were stopping or starting at the end of the run, or returns "" if there were none. It leaves

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"ksim/sim"
 )
@@ -265,10 +267,10 @@ func (r *runIndex) lastTimeSuffix(s *TimelineEntry, last sim.Time) string {
 
 // summarizeCreatedPods counts the pods that controllers created, by what became of them.
 func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
-	var replacements, ready, deleted, late, unscheduled, doomed int
+	var replacements, ready, deleted, late, doomed int
 	var lastReady sim.Time
 	var longestWait time.Duration
-	var failure *sim.Event
+	var unscheduled []*PodLifecycle
 	for _, e := range s.events {
 		p := r.podAt(e.Related, e.T)
 		if p == nil {
@@ -285,8 +287,7 @@ func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 			deleted++
 		}
 		if p.ScheduledAt == neverHappenedTime {
-			unscheduled++
-			failure = cmp.Or(failure, r.initialSchedulingFailure(p))
+			unscheduled = append(unscheduled, p)
 			continue
 		}
 		if p.isScheduledLate() {
@@ -313,11 +314,9 @@ func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 	}
 	add(doomed, ToneFailure, "{n} {is assigned to a node that is down but still shows|are assigned to nodes that are down but still show} as Ready", "")
 	add(late, ToneFailure, "{n} {waits|wait} for a node, for up to ", FormatDuration(longestWait))
-	why := ""
-	if failure != nil {
-		why = "; at first: " + eventSentence(failure)
+	for _, group := range r.groupBySchedulingFailure(unscheduled) {
+		add(len(group.pods), ToneFailure, "{n} {has|have} not been assigned to a node", group.why)
 	}
-	add(unscheduled, ToneFailure, "{n} {has|have} not been assigned to a node", why)
 	add(deleted, ToneDetail, "{n} {is deleted before it is|are deleted before they are} ready", "")
 	add(ready, ToneRecovery, "{n} {becomes|become} ready by ", FormatClock(r.sinceScenarioStart(lastReady)))
 	return lines
@@ -429,7 +428,7 @@ func (r *runIndex) contentKey(s *TimelineEntry) string {
 		case &podReplacementCategory:
 			if p := r.podAt(e.Related, e.T); p != nil {
 				return fmt.Sprint(r.predecessorByPod[p] != nil, p.ScheduledAt != neverHappenedTime, p.isScheduledLate(), p.ReadyAt != neverHappenedTime,
-					p.minutesUntilReady())
+					p.minutesUntilReady(), r.schedulingFailureKey(p))
 			}
 		case &rolloutCategory:
 			return fmt.Sprint(e.Total, e.Count)
@@ -524,31 +523,76 @@ func (r *runIndex) countNewPodsNeverReady(entries []*TimelineEntry) int {
 	}))
 }
 
-// describePendingPodsOfCollapsedEntries returns a line about the new pods in the entries that had to wait for a node. It returns nil if
-// there are none, or if the first entry, which is the only one shown, is already about such pods alone.
+// describePendingPodsOfCollapsedEntries returns lines about the new pods in the entries that had to wait for a node, one for each reason.
+// It returns nil if there are none, or if the first entry, which is the only one shown, is about such pods alone and has their only reason.
 func (r *runIndex) describePendingPodsOfCollapsedEntries(all []*TimelineEntry) []Line {
 	end := r.run.Start.Add(r.run.Duration)
 	waitOf := func(p *PodLifecycle) time.Duration {
 		return min(p.ScheduledAt, p.MarkedForDeletionAt, p.RemovedAt, end).Sub(p.CreatedAt)
 	}
 	wasPending := func(p *PodLifecycle) bool { return waitOf(p) > podPendingThreshold }
-	pending := filter(r.podsCreatedIn(all), wasPending)
-	shown := r.podsCreatedIn(all[:1])
-	if len(pending) == 0 || len(filter(shown, wasPending)) == len(shown) {
+	groups := r.groupBySchedulingFailure(filter(r.podsCreatedIn(all), wasPending))
+	if shown := r.podsCreatedIn(all[:1]); len(groups) == 1 && len(filter(shown, wasPending)) == len(shown) {
 		return nil
 	}
-	var longest time.Duration
-	var failure *sim.Event
-	for _, p := range pending {
-		longest = max(longest, waitOf(p))
-		failure = cmp.Or(failure, r.initialSchedulingFailure(p))
+	var lines []Line
+	for _, group := range groups {
+		var longest time.Duration
+		for _, p := range group.pods {
+			longest = max(longest, waitOf(p))
+		}
+		text := InflectForCount(len(group.pods), "{n} of the new pods {is|are} Pending")
+		if len(filter(group.pods, (*PodLifecycle).isScheduledLate)) == len(group.pods) {
+			text += " for up to " + FormatDuration(longest)
+		}
+		lines = append(lines, Line{ToneFailure, text + group.why})
 	}
-	text := InflectForCount(len(pending), "{n} of the new pods {is|are} Pending")
-	if len(filter(pending, (*PodLifecycle).isScheduledLate)) == len(pending) {
-		text += " for up to " + FormatDuration(longest)
+	return lines
+}
+
+// pendingPodGroup holds pods that had to wait for a node for the same reason.
+type pendingPodGroup struct {
+	pods []*PodLifecycle
+	why  string // the end of a sentence, such as "; at first: 0/3 nodes are available: ..."; "" if no reason is known
+}
+
+// groupBySchedulingFailure groups pods by the reason why they first fitted no node, in the order of the pods. Pods without a known
+// reason, and those with further reasons than the first three, form a last group.
+func (r *runIndex) groupBySchedulingFailure(pods []*PodLifecycle) []pendingPodGroup {
+	const mostReasons = 3
+	var groups []pendingPodGroup
+	var keys []string
+	var rest pendingPodGroup
+	for _, p := range pods {
+		key := r.schedulingFailureKey(p)
+		switch i := slices.Index(keys, key); {
+		case i >= 0:
+			groups[i].pods = append(groups[i].pods, p)
+		case key != "" && len(keys) < mostReasons:
+			keys = append(keys, key)
+			groups = append(groups, pendingPodGroup{[]*PodLifecycle{p}, "; at first: " + eventSentence(r.initialSchedulingFailure(p))})
+		default:
+			rest.pods = append(rest.pods, p)
+			if key != "" {
+				rest.why = ", for other reasons"
+			}
+		}
 	}
-	if failure != nil {
-		text += "; at first: " + eventSentence(failure)
+	if len(rest.pods) > 0 {
+		groups = append(groups, rest)
 	}
-	return []Line{{ToneFailure, text}}
+	return groups
+}
+
+// schedulingFailureKey returns a key that is equal for pods that the same filters of the scheduler kept off the nodes at first, whatever
+// the numbers of nodes. It is "" if the pod did not have to wait, or if no attempt to schedule it was recorded.
+func (r *runIndex) schedulingFailureKey(p *PodLifecycle) string {
+	failure := r.initialSchedulingFailure(p)
+	if failure == nil {
+		return ""
+	}
+	// The scheduler sorts the reasons together with their numbers, so their order varies.
+	words := strings.FieldsFunc(failure.Name, func(c rune) bool { return !unicode.IsLetter(c) })
+	slices.Sort(words)
+	return cmp.Or(strings.Join(words, " "), "error") // Name is empty after an error of the scheduler.
 }

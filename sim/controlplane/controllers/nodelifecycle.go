@@ -94,6 +94,7 @@ func newNodeLifecycleController(m *manager) *nodeLifecycleController {
 		zonesByKey: map[api.NodeZone]*zone{}, nodesToRetry: map[string]bool{},
 		nodeQueue: controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
 		podQueue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
+	controlplane.EndDelaysOfPausedInstances(m.kernel, "kube-controller-manager")
 	nc.evictByTimeout = !m.release.TaintBasedEvictions && !m.kernel.Broken("eviction timeout") ||
 		m.release.PodEvictionTimeoutFlag && !m.options.EnableTaintManager
 	if m.options.NodeEvictionRate == 0 && m.release.ZeroEvictionRateOverflows {
