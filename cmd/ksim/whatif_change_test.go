@@ -149,6 +149,17 @@ func TestChangeReportsOnlyWhatBecameWorse(t *testing.T) {
 		onOtherNodes = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, " +
 			"labelSelector: {matchLabels: {app: web}}}],"
 	)
+	const (
+		fastClass = "---\n{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast, resourceVersion: '1'}, " +
+			"provisioner: ebs.csi.aws.com, volumeBindingMode: WaitForFirstConsumer}\n"
+		otherClaim = "---\n{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: other, resourceVersion: '1'}, " +
+			"spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}\n"
+		mountingData = "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}],"
+	)
+	withScratchDisk := func(class string) string {
+		return changeDeployment("web", 2, "volumes: [{name: v, ephemeral: {volumeClaimTemplate: {spec: {storageClassName: "+class+
+			", accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}],")
+	}
 	inOtherZones := strings.Replace(apart, "kubernetes.io/hostname", "topology.kubernetes.io/zone", 1)
 	withFailingPod := withFirstPodFailing(changeDump("web", "b1", "a1"))
 	running, refused := nodes+changeDump("web", "a1", "b1"), []string{"not-replaceable web change.yaml:2"}
@@ -188,6 +199,14 @@ func TestChangeReportsOnlyWhatBecameWorse(t *testing.T) {
 			flags: briefLoss, findings: []string{"not-ready web change.yaml:2"}},
 		{name: "a PriorityClass that the dump may lack", base: running, change: changeDeployment("web", 2, "priorityClassName: high,"),
 			flags: briefLoss},
+		{name: "a StorageClass that the cluster lacks", base: running + fastClass, change: withScratchDisk("fsat"), flags: briefLoss,
+			findings: []string{"not-ready web change.yaml:2"}},
+		{name: "a StorageClass that the cluster has", base: running + fastClass, change: withScratchDisk("fast"), flags: briefLoss},
+		{name: "a claim that the cluster lacks", base: running + otherClaim, change: changeDeployment("web", 2, mountingData), flags: briefLoss,
+			findings: []string{"not-ready web change.yaml:2"}},
+		{name: "a claim that an operator may create", base: running + otherClaim, flags: briefLoss,
+			change: changeDeployment("web", 2, mountingData) + "---\n{apiVersion: example.com/v1, kind: Disk, metadata: {name: data}}\n"},
+		{name: "a claim that the dump may lack", base: running, change: changeDeployment("web", 2, mountingData), flags: briefLoss},
 		{name: "a PDB that only reveals a quorum", base: nodes + members, change: budget, flags: "--lose zone/a"},
 		{name: "a PDB for the pods of an operator", base: nodes + handwrittenPods("example.com/v1", "Database", "a1", "b1"), change: budget,
 			flags: "--drain node/a1"},
@@ -312,6 +331,61 @@ func TestSARIFPointsToTheHelmTemplate(t *testing.T) {
 
 	// Without --change, a weakness is a warning.
 	assert.Contains(t, runKsim(t, cli.ExitOK, strings.Fields(command+"-f change.yaml")...), `"level": "warning"`)
+}
+
+func TestSARIFDoesNotPointToATemplateOfAnotherChart(t *testing.T) {
+	writeChange(t, "", strings.Replace(changeDeployment("web", 1, ""), "---\n", "---\n# Source: shop/templates/web.yaml\n", 1))
+	require.NoError(t, os.MkdirAll("chart/templates", 0o755))
+	require.NoError(t, os.WriteFile("chart/templates/web.yaml", nil, 0o644))
+	for name, want := range map[string]string{"shop": "chart/templates/web.yaml", "blog": "change.yaml"} {
+		require.NoError(t, os.WriteFile("chart/Chart.yaml", []byte("name: "+name), 0o644))
+		out := runKsim(t, cli.ExitFailed, strings.Fields("whatif --nodes 2x1 --lose zone/a --for 2m -o sarif --change change.yaml")...)
+		assert.Contains(t, out, `"uri": "`+want+`"`)
+	}
+}
+
+func TestSARIFPointsToTheDumpForAWorkloadThatIsOnlyThere(t *testing.T) {
+	writeChange(t, "", changePDB("other", "other", "maxUnavailable: 1"))
+	require.NoError(t, os.Mkdir("dump", 0o755))
+	require.NoError(t, os.WriteFile("dump/all.yaml", []byte(changeNodes("a1", "b1")+changeDump("web", "a1")), 0o644))
+	require.NoError(t, os.WriteFile("dump/a-pdb.yaml", []byte(changePDB("third", "third", "maxUnavailable: 1")), 0o644))
+	out := runKsim(t, cli.ExitOK, strings.Fields("whatif -f change.yaml -f dump --lose zone/a --for 2m -o sarif")...)
+	assert.Contains(t, out, `"uri": "dump/all.yaml"`)
+}
+
+func TestAFileThatHasOnlyAnErrorOfKubectlCountsAsSkipped(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("all.yaml", []byte(changeNodes("a1", "b1")+changeDump("web", "a1", "b1")), 0o644))
+	for text, status := range map[string]int{
+		"error: You must be logged in to the server (Unauthorized)\n":                         cli.ExitFailed,
+		"error: the server doesn't have a resource type \"pdbs\"\n":                           cli.ExitFailed,
+		"Warning: deprecated\nerror: unexpected EOF\n":                                        cli.ExitFailed,
+		"apiVersion: v1\nkind: Status\nstatus: Failure\n":                                     cli.ExitFailed,
+		`{"kind": "Status", "apiVersion": "v1", "status": "Failure", "message": "forbidden"}`: cli.ExitFailed,
+		"info: green\nerror: red\n":                                                           cli.ExitOK,
+	} {
+		require.NoError(t, os.WriteFile("pdb.yaml", []byte(text), 0o644))
+		out := runKsim(t, status, strings.Fields("whatif -f . --drain node/a1 --require blockedDrains.size()==0")...)
+		assert.Equal(t, status == cli.ExitFailed, strings.Contains(out, "pdb.yaml"), text)
+	}
+}
+
+func TestTheStorageClassOfTheCopyDoesNotStandInForAMissingOneUnnoticed(t *testing.T) {
+	const class = "---\n{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: gp2, resourceVersion: '1'}, provisioner: example.com}\n"
+	writeChange(t, changeNodes("a1", "b1")+changeDump("web", "a1", "b1")+class, changeDeployment("web", 2,
+		"volumes: [{name: v, ephemeral: {volumeClaimTemplate: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}],"))
+	out := runKsim(t, cli.ExitFailed, strings.Fields("whatif -f base.yaml --change change.yaml --drain node/a1 --strict -o markdown")...)
+	assert.Contains(t, out, "the dump has no default StorageClass")
+}
+
+func TestAMissingProvisionerIsNamed(t *testing.T) {
+	const class = "---\n{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: local}, provisioner: rancher.io/local-path}\n"
+	web := changeDeployment("web", 1, "volumes: [{name: v, ephemeral: {volumeClaimTemplate: {spec: {storageClassName: local, "+
+		"accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}],")
+	writeChange(t, class+web, changeDeployment("local-path-provisioner", 1, ""))
+	const command, note = "whatif -f base.yaml --nodes 1x2 --drain node/worker-a1 -o json ", "no pod for the provisioner rancher.io/local-path"
+	assert.Contains(t, runKsim(t, cli.ExitOK, strings.Fields(command)...), note)
+	assert.NotContains(t, runKsim(t, cli.ExitOK, strings.Fields(command+"-f change.yaml")...), note)
 }
 
 func TestChangeRefusesWhatItCannotCheck(t *testing.T) {

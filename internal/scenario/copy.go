@@ -335,6 +335,16 @@ func (c *ClusterCopy) WithChange(files []Source) (*ClusterCopy, error) {
 // Stages returns the requests that apply the manifests. Each stage is applied when the rollouts of the one before have ended.
 func (c *ClusterCopy) Stages() []manifest.Stage { return c.plan.Stages }
 
+// DumpFile returns the name of the first input that describes a running cluster, or "" if there is none.
+func (c *ClusterCopy) DumpFile() string {
+	for _, in := range c.inputs {
+		if in.DescribesCluster {
+			return in.Name
+		}
+	}
+	return ""
+}
+
 // Objects returns the objects in the manifests. If several files define an object, only its last definition is listed.
 func (c *ClusterCopy) Objects() []ManifestObject {
 	var all []ManifestObject

@@ -379,9 +379,15 @@ func (t *Tracker) DegradedWorkloads() []DegradedWorkload {
 }
 
 // SortWorkloadsWorstFirst orders workloads by how long they are down, and then by how many pods they lack and for how
-// long. Standalone pods come last.
+// long. Standalone pods come last, both among those that are down and among the others.
 func SortWorkloadsWorstFirst(list []DegradedWorkload) {
 	slices.SortStableFunc(list, func(a, b DegradedWorkload) int {
+		if isDown := a.WorstCaseDownSeconds() > 0; isDown != (b.WorstCaseDownSeconds() > 0) {
+			if isDown {
+				return -1
+			}
+			return 1
+		}
 		return cmp.Or(cmp.Compare(a.standalonePodSortKey(), b.standalonePodSortKey()), cmp.Compare(b.WorstCaseDownSeconds(), a.WorstCaseDownSeconds()),
 			cmp.Compare(b.WorstCaseDegradedSeconds(), a.WorstCaseDegradedSeconds()), cmp.Compare(b.Wanted-b.Lowest, a.Wanted-a.Lowest))
 	})

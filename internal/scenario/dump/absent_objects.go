@@ -25,8 +25,25 @@ func (d *Dump) filesContain(resource *api.Resource, namespace, name string) bool
 	return found
 }
 
+// kindInNamespace identifies what one request lists. The namespace is "" for a cluster-scoped kind.
+type kindInNamespace struct {
+	resource  *api.Resource
+	namespace string
+}
+
+// recordExportedKinds remembers of which kinds the files have objects from an API server, as opposed to handwritten ones.
+func (d *Dump) recordExportedKinds() {
+	d.exportedKinds = map[kindInNamespace]bool{}
+	for _, obj := range d.objectStore.all {
+		if obj.GetResourceVersion() != "" {
+			d.exportedKinds[kindInNamespace{api.ResourceOf(obj), obj.GetNamespace()}] = true
+		}
+	}
+}
+
 // IsAbsentFromCluster reports whether an object is missing from the real cluster, not just from the dump. A heuristic: the dump is assumed
-// to have all objects of a kind if it has the one that Kubernetes always creates, such as the "default" ServiceAccount.
+// to have all objects of a kind if it has the one that Kubernetes always creates, such as the "default" ServiceAccount. For StorageClasses
+// and for the claims of a namespace, any one exported object is enough.
 func (d *Dump) IsAbsentFromCluster(resource *api.Resource, namespace, name string) bool {
 	wasListed := false
 	switch resource {
@@ -36,6 +53,8 @@ func (d *Dump) IsAbsentFromCluster(resource *api.Resource, namespace, name strin
 		wasListed = d.filesContain(resource, namespace, "default")
 	case api.ConfigMaps:
 		wasListed = d.filesContain(resource, namespace, "kube-root-ca.crt")
+	case api.StorageClasses, api.PersistentVolumeClaims:
+		wasListed = d.exportedKinds[kindInNamespace{resource, namespace}]
 	case api.Secrets: // There is no standard Secret to look for, but an etcd snapshot contains all Secrets unless some objects were unreadable.
 		wasListed = d.fromSnapshot && len(d.OmittedObjectNotes) == 0
 	}

@@ -36,6 +36,14 @@ func TestAnObjectIsNotSynthesizedIfItsKindWasListed(t *testing.T) {
 	assert.NotEmpty(t, full.WithoutCaveatsAbout(nil).NotModelled)
 }
 
+func TestOnlyAnExportedStorageClassShowsThatOthersAreAbsent(t *testing.T) {
+	for metadata, isAbsent := range map[string]bool{"name: fast": false, "name: fast, resourceVersion: '1'": true} {
+		d := mustRead(t, nodeReportingAt("a", "14:00"),
+			`{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {`+metadata+`}, provisioner: example.com}`)
+		assert.Equal(t, isAbsent, d.IsAbsentFromCluster(api.StorageClasses, "", "other"), metadata)
+	}
+}
+
 func TestAClaimThatTheSchedulerMissesStaysMissing(t *testing.T) {
 	d := mustRead(t, nodeReportingAt("a", "14:00"), `{apiVersion: v1, kind: Pod, metadata: {name: p, namespace: shop},
   spec: {containers: [{name: c, image: nginx}], volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]},

@@ -70,6 +70,7 @@ type Dump struct {
 	keysInFiles    map[storeKey]int             // the objects that come from the files; the values are unused
 	takenAt        time.Time                    // approximate time of the dump, with timeShift applied
 	unknownObjects []*unstructured.Unstructured // all objects of kinds that are not built in
+	exportedKinds  map[kindInNamespace]bool     // the kinds of which the files have objects from an API server
 	owners         map[ownedObject]Owner        // the owner of each object in the files; the zero Owner if it has none
 	// caveats about unknown fields that decoding dropped, for the objects that WorkloadManifests exports.
 	unknownFields   caveatSet
@@ -140,6 +141,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	d.Automation = d.findAutomation()
 	d.hpasWereListed = d.guessHPAsWereListed()
 	d.recordOwners()
+	d.recordExportedKinds()
 	installed := d.objectStore.readInstallation(notes)
 	d.objectStore.deleteFunc(func(obj api.Object) bool { return isRecreatedByCluster(obj, notes) || d.isInvalidWorkload(obj) })
 	d.noteInvalidValues(notes, o.ParallelFor)

@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 )
 
@@ -34,10 +36,13 @@ func AcceptsFileName(name string) bool {
 }
 
 // Add appends a file to the concatenated text. If the file has no Kubernetes objects, only its name is recorded. If it is
-// neither valid YAML nor JSON, it is also marked as unreadable, because it may have had objects before it was damaged.
+// neither valid YAML nor JSON, it is also marked as unreadable, because it may have had objects before it was damaged. So is a
+// file that has only an error message of kubectl or the API server.
 func (f *FileConcatenator) Add(name string, data []byte) {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	switch {
+	switch message := errorInsteadOfObjects(data); {
+	case message != "":
+		f.AddUnreadable(name, "kubectl could not list it: "+message)
 	case isArrayOfObjects(data):
 		f.AddUnreadFile(name)
 	case MayHaveObjects(data):
@@ -50,6 +55,28 @@ func (f *FileConcatenator) Add(name string, data []byte) {
 		f.text.WriteString(FileHeader(name))
 	}
 }
+
+// errorInsteadOfObjects returns the message in a file that has only the error of a request for a list, or "".
+func errorInsteadOfObjects(data []byte) string {
+	const maxErrorBytes = 16 << 10 // A heuristic: enough for one message and the log lines that kubectl prints before it.
+	if len(data) > maxErrorBytes {
+		return ""
+	}
+	var status metav1.Status
+	if bytes.Contains(data, []byte(metav1.StatusFailure)) && yaml.Unmarshal(data, &status) == nil && status.Kind == "Status" && status.Status == metav1.StatusFailure {
+		if status.Reason == metav1.StatusReasonNotFound {
+			return ""
+		}
+		return cmp.Or(status.Message, "the API server reported a failure")
+	}
+	if MayHaveObjects(data) {
+		return ""
+	}
+	return findKubectlError(data, warningsAndErrorPattern.Match(data))
+}
+
+// warningsAndErrorPattern matches a text that has only warnings of kubectl, and then one error.
+var warningsAndErrorPattern = regexp.MustCompile(`^\s*(Warning: .*\n)*error: .*\s*$`)
 
 // maxSyntaxCheckBytes is the size of the largest file whose syntax isGarbled checks. A heuristic: parsing this much YAML takes a fraction
 // of a second.

@@ -277,11 +277,11 @@ func splitKeyAndValue(line []byte) (key, value string) {
 	return key, strings.Trim(value, ` "'`)
 }
 
-// findKubectlError returns a line of a document in which kubectl says that it could not list some objects, or "". Outside a List, only
-// known messages count, because "error" could be a key of the document.
-func findKubectlError(document []byte, isList bool) string {
+// findKubectlError returns a line of a document in which kubectl says that it could not list some objects, or "". Without
+// anyErrorCounts, only known messages count, because "error" could be a key of the document.
+func findKubectlError(document []byte, anyErrorCounts bool) string {
 	starts := []string{"Error from server", "error: You must be logged in", "Unable to connect to the server", "The connection to the server"}
-	if isList {
+	if anyErrorCounts {
 		starts = append(starts, "error: ")
 	}
 	for _, start := range starts {

@@ -108,13 +108,17 @@ func isSkippedHook(o *Object) bool {
 }
 
 // kindsWithPods lists well-known custom kinds for which an operator creates pods even if their spec gives no number.
-var kindsWithPods = []string{"Alertmanager", "Cluster", "Elasticsearch", "Kafka", "KafkaConnect", "Kibana", "OpenTelemetryCollector",
-	"Prometheus", "PrometheusAgent", "RabbitmqCluster", "Redis", "RedisCluster", "RedisFailover", "Rollout", "ThanosRuler",
-	"VMAgent", "VMAlert", "VMCluster", "VMSingle"}
+var kindsWithPods = []string{"Alertmanager", "ClickHouseInstallation", "Cluster", "Elasticsearch", "EtcdCluster", "Kafka",
+	"KafkaConnect", "Kibana", "MariaDB", "OpenTelemetryCollector", "PerconaServerMongoDB", "PerconaServerMySQL", "PerconaXtraDBCluster",
+	"PostgresCluster", "Prometheus", "PrometheusAgent", "RabbitmqCluster", "Redis", "RedisCluster", "RedisFailover", "Rollout",
+	"ThanosRuler", "VMAgent", "VMAlert", "VMCluster", "VMSingle"}
+
+// ambiguousKindsWithPods is like kindsWithPods for kinds, as KIND.GROUP, whose name other operators use for something without pods.
+var ambiguousKindsWithPods = []string{"VirtualMachine.kubevirt.io", "VirtualMachineInstance.kubevirt.io"}
 
 // kindsThatApplyManifests lists the custom kinds, as KIND.GROUP, for which a controller fetches and applies further manifests.
 var kindsThatApplyManifests = []string{"HelmRelease.helm.toolkit.fluxcd.io", "Kustomization.kustomize.toolkit.fluxcd.io",
-	"Application.argoproj.io", "ApplicationSet.argoproj.io", "HelmChart.helm.cattle.io"}
+	"Application.argoproj.io", "ApplicationSet.argoproj.io", "HelmChart.helm.cattle.io", "Template.template.openshift.io"}
 
 // kindsWithoutPods lists well-known custom kinds that run no pods, although their spec mentions replicas (of data) or containers (of other
 // workloads).
@@ -126,8 +130,9 @@ func describesPods(o *Object) bool {
 	if slices.Contains(kindsWithoutPods, o.Kind) {
 		return false
 	}
-	return slices.Contains(kindsWithPods, o.Kind) || slices.Contains(kindsThatApplyManifests, o.gvk().GroupKind().String()) ||
-		hasReplicasOrContainers(o.Content()["spec"], maxPodDescriptionDepth)
+	qualified := o.gvk().GroupKind().String()
+	return slices.Contains(kindsWithPods, o.Kind) || slices.Contains(ambiguousKindsWithPods, qualified) ||
+		slices.Contains(kindsThatApplyManifests, qualified) || hasReplicasOrContainers(o.Content()["spec"], maxPodDescriptionDepth)
 }
 
 // maxPodDescriptionDepth is how deep in a spec describesPods looks. A heuristic: it reaches spec.template.spec.containers
@@ -148,8 +153,9 @@ func hasReplicasOrContainers(value any, depth int) bool {
 	return false
 }
 
+// isPodCount reports whether a field is a number of pods. "size" does not count, because it is also the length of a Certificate's key.
 func isPodCount(key string, value any) bool {
 	count, isNumber := value.(int64)
 	return isNumber && count > 0 &&
-		slices.Contains([]string{"replicas", "replicaCount", "instances", "numberOfInstances", "members", "clusterSize"}, key)
+		slices.Contains([]string{"replicas", "replicaCount", "instances", "numberOfInstances", "members", "clusterSize", "servers"}, key)
 }

@@ -18,6 +18,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/provisioner"
+	"ksim/sim/controlplane/controllers"
 )
 
 // prerequisiteSynthesizer synthesizes the objects that manifests refer to but do not define. In a real cluster, an administrator, an
@@ -120,8 +121,14 @@ func (s *prerequisiteSynthesizer) staysMissing(kind *api.Resource, namespace, na
 	if s.dump == nil || s.find(kind, namespace, name) != nil || !s.dump.IsAbsentFromCluster(kind, namespace, name) {
 		return false
 	}
-	s.notes.add("the dump has every "+kind.GVK.Kind+", so new pods that name a missing one (%s) are refused until it is created",
-		api.Key{Namespace: namespace, Name: name}.String())
+	consequence := "new pods that name a missing one (%s) are refused until it is created"
+	switch kind {
+	case api.StorageClasses:
+		consequence = "no volume is provisioned for claims that name a missing one (%s)"
+	case api.PersistentVolumeClaims:
+		consequence = "new pods that name a missing one (%s) stay Pending until it is created"
+	}
+	s.notes.add("the dump has every "+kind.GVK.Kind+", so "+consequence, api.Key{Namespace: namespace, Name: name}.String())
 	return true
 }
 
@@ -251,6 +258,10 @@ func (s *prerequisiteSynthesizer) ensureClaim(namespace, name string, objects []
 	if s.find(api.PersistentVolumeClaims, namespace, name) != nil {
 		return
 	}
+	operatorMayCreateIt := slices.ContainsFunc(s.Results, func(r Result) bool { return !IsBuiltIn(r.Manifest.gvk()) })
+	if !operatorMayCreateIt && s.staysMissing(api.PersistentVolumeClaims, namespace, name) {
+		return
+	}
 	claim := &corev1.PersistentVolumeClaim{Namespace: namespace, Name: name}
 	claim.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}
 	if podsMounting(objects, namespace, name) > 1 {
@@ -346,11 +357,14 @@ func (s *prerequisiteSynthesizer) ensureStorageClass(name *string) {
 	const note = "StorageClasses that the files lack are made up, and their disks stay in the zone of the first pod that uses them, " +
 		"unless they are ReadWriteMany: %s"
 	if name != nil {
-		if *name != "" {
+		if *name != "" && !s.staysMissing(api.StorageClasses, "", *name) {
 			s.ensure(zonalStorageClass(*name), note)
 		}
 		if class := s.find(api.StorageClasses, "", *name); class != nil && class.isMadeUp {
 			s.notes.add(note, *name)
+			s.noteIfDumpLacksDefaultClass(*name)
+		} else if class != nil {
+			s.noteIfProvisionerIsMissing(class.Object)
 		}
 		return
 	}
@@ -360,10 +374,38 @@ func (s *prerequisiteSynthesizer) ensureStorageClass(name *string) {
 		}
 		if class.GetName() == defaultStorageClassName && s.find(api.StorageClasses, "", defaultStorageClassName).isMadeUp {
 			s.notes.add(note, class.GetName()+" (the default)")
+			s.noteIfDumpLacksDefaultClass(class.GetName())
 		}
+		s.noteIfProvisionerIsMissing(class)
 		return
 	}
 	class := zonalStorageClass("made-up-default") // The usual name, defaultStorageClassName, is taken by a non-default StorageClass in the user's files.
 	class.Annotations = map[string]string{api.DefaultClassAnnotation: "true"}
 	s.ensure(class, note)
+}
+
+// noteIfProvisionerIsMissing adds a note if the provisioner of a StorageClass runs in a pod, and no pod or workload has its image.
+func (s *prerequisiteSynthesizer) noteIfProvisionerIsMissing(obj api.Object) {
+	class, isClass := obj.(*storagev1.StorageClass)
+	if !isClass || !controllers.ProvisionerNeedsPod(class.Provisioner) {
+		return
+	}
+	for _, kind := range []*api.Resource{api.Deployments, api.DaemonSets, api.StatefulSets, api.Pods} {
+		for _, workload := range s.list(kind) {
+			if pod := podSpecOf(workload); pod != nil && controllers.RunsProvisioner(pod, class.Provisioner) {
+				return
+			}
+		}
+	}
+	s.notes.add("the files have no pod for the provisioner %s, so new claims of its StorageClasses get no volume; add its manifests",
+		class.Provisioner)
+}
+
+// noteIfDumpLacksDefaultClass adds a notice if a claim uses the StorageClass that every simulated cluster without a default one gets,
+// although the real cluster lacks it.
+func (s *prerequisiteSynthesizer) noteIfDumpLacksDefaultClass(name string) {
+	if name == defaultStorageClassName && s.dump != nil && s.dump.IsAbsentFromCluster(api.StorageClasses, "", name) {
+		s.unmodelled.add("the dump has no default StorageClass and none named %s, but the copy has one; in the real cluster, new claims "+
+			"that use it stay Pending unless a volume exists", name)
+	}
 }

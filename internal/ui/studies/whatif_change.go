@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"sigs.k8s.io/yaml"
+
+	"ksim/internal/host/files"
 	"ksim/internal/host/version"
 	"ksim/internal/plan/change"
 	"ksim/internal/plan/whatif"
@@ -162,7 +165,10 @@ func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.ClusterC
 	case "markdown":
 		_, err = io.WriteString(s.Out, result.Markdown())
 	case "sarif":
-		err = cli.WriteJSON(s.Out, result.SARIF(version.Current(), o.locateInRepository))
+		locate := func(l change.Location) (string, int) {
+			return locateInRepository(l, o.fileForUnlocatedFindings(changed))
+		}
+		err = cli.WriteJSON(s.Out, result.SARIF(version.Current(), locate))
 	default:
 		result.WriteText(layout.Page{Writer: s.Out, Width: max(s.Style("auto").Width, 60)})
 	}
@@ -178,19 +184,46 @@ func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.ClusterC
 	return cli.ExitStatus(cli.ExitFailed)
 }
 
+// fileForUnlocatedFindings returns the file at which code scanning shows findings that have no place in a manifest: the change, or else
+// the dump, or else the first input. For a folder, it returns the largest file in it. It returns "" if that input is no file.
+func (o *WhatifOptions) fileForUnlocatedFindings(changed *scenario.ClusterCopy) string {
+	inputs := slices.Concat(o.Change, o.Filename)
+	if len(inputs) == 0 {
+		return ""
+	}
+	path := inputs[0]
+	if len(o.Change) == 0 && slices.Contains(o.Filename, changed.DumpFile()) {
+		path = changed.DumpFile()
+	}
+	if path == stdinPath {
+		return ""
+	}
+	if inFolder := files.InputPathsInFolder(path); len(inFolder) > 0 {
+		return slices.MaxFunc(inFolder, func(a, b string) int { return cmp.Compare(fileSize(a), fileSize(b)) })
+	}
+	return path
+}
+
+// fileSize returns the size of a file in bytes, or 0 if it is unknown.
+func fileSize(path string) int64 {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
 // locateInRepository returns the file and line at which code scanning should show a location, relative to the working
 // directory. Rendered manifests are rarely in a repository, so a Helm template is preferred, although its line is not known.
-func (o *WhatifOptions) locateInRepository(l change.Location) (path string, line int) {
+// The zero location is shown in defaultFile.
+func locateInRepository(l change.Location, defaultFile string) (path string, line int) {
 	if template := findHelmTemplate(l.HelmSource); template != "" {
 		return filepath.ToSlash(template), 1
 	}
 	if l.File == change.StandardInput && l.HelmSource != "" {
 		return l.HelmSource, 1
 	}
-	path = l.File
-	if inputs := slices.Concat(o.Change, o.Filename); path == "" && len(inputs) > 0 && inputs[0] != stdinPath {
-		path = inputs[0]
-	}
+	path = cmp.Or(l.File, defaultFile)
 	if workingDir, err := os.Getwd(); err == nil && filepath.IsAbs(path) {
 		if relative, err := filepath.Rel(workingDir, path); err == nil {
 			path = relative
@@ -202,14 +235,28 @@ func (o *WhatifOptions) locateInRepository(l change.Location) (path string, line
 // findHelmTemplate returns the path of the template that a "# Source:" comment names, or "" if there is no single one. The
 // comment begins with the chart's name. The chart may be the working directory, or up to three levels below it.
 func findHelmTemplate(source string) string {
-	_, inChart, found := strings.Cut(source, "/")
+	chart, inChart, found := strings.Cut(source, "/")
 	if !found || !filepath.IsLocal(source) {
 		return ""
 	}
 	for _, pattern := range []string{source, "*/" + source, "*/*/" + source, inChart, "*/" + inChart, "*/*/" + inChart} {
-		if matches, err := filepath.Glob(filepath.FromSlash(pattern)); err == nil && len(matches) == 1 {
+		matches, _ := filepath.Glob(filepath.FromSlash(pattern)) // a malformed pattern matches nothing
+		matches = slices.DeleteFunc(matches, func(path string) bool {
+			return nameOfChart(strings.TrimSuffix(path, filepath.FromSlash(inChart))) != chart
+		})
+		if len(matches) == 1 {
 			return matches[0]
 		}
 	}
 	return ""
+}
+
+// nameOfChart returns the name in a folder's Chart.yaml, or the name of the folder if that cannot be read.
+func nameOfChart(folder string) string {
+	var chart struct{ Name string }
+	text, err := os.ReadFile(filepath.Join(folder, "Chart.yaml"))
+	if err != nil || yaml.Unmarshal(text, &chart) != nil {
+		return filepath.Base(folder)
+	}
+	return chart.Name
 }

@@ -47,6 +47,15 @@ func TestMoreNodesMeetsNoRequirementUnlessARunHasConfirmedIt(t *testing.T) {
 	assert.Contains(t, remark, "the search stopped early")
 }
 
+func TestAStandalonePodThatIsDownRanksBetweenWorkloadsThatAreDownAndOthers(t *testing.T) {
+	degraded := whatif.DegradedWorkload{Name: "deployment/n/web", Wanted: 3, Lowest: 2, Below: 350, Recovers: true}
+	pod := whatif.DegradedWorkload{Name: "pod/n/db", Wanted: 1, Down: 600, StillDown: true}
+	down := whatif.DegradedWorkload{Name: "deployment/n/api", Wanted: 1, Down: 350, Recovers: true}
+	all := []whatif.DegradedWorkload{degraded, pod, down}
+	whatif.SortWorkloadsWorstFirst(all)
+	assert.Equal(t, []whatif.DegradedWorkload{down, pod, degraded}, all)
+}
+
 func TestAnOngoingOutageIsWorseThanALongerOneThatHasEnded(t *testing.T) {
 	ended := whatif.DegradedWorkload{Name: "deployment/n/hi", Wanted: 1, Down: 350, Recovers: true}
 	ongoing := whatif.DegradedWorkload{Name: "deployment/n/lo", Wanted: 1, Down: 250, StillDown: true}

@@ -12,9 +12,9 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the fields that an API server sets in CertificateSigningRequests
-// (pkg/registry/certificates/certificates/strategy.go, v1.36): the requester's identity and the timestamps of
-// conditions.
+// Models what an API server sets and checks in CertificateSigningRequests
+// (pkg/registry/certificates/certificates/strategy.go and plugin/pkg/admission/certificates, v1.36): the requester's
+// identity, the timestamps of conditions, the ban on system:masters, and the permission to approve or sign for a signer.
 
 // setCSRRequester overwrites the requester fields of a CSR with the authenticated user.
 func (q *request) setCSRRequester(r *certificatesv1.CertificateSigningRequest) {

@@ -29,6 +29,13 @@ var provisionerImageSubstrings = map[string]string{
 // ProvisionerNeedsPod reports whether the named provisioner creates volumes only while one of its pods is ready.
 func ProvisionerNeedsPod(name string) bool { return provisionerImageSubstrings[name] != "" }
 
+// RunsProvisioner reports whether a pod with this spec runs the named provisioner, for which ProvisionerNeedsPod must be true.
+func RunsProvisioner(pod *corev1.PodSpec, name string) bool {
+	return slices.ContainsFunc(pod.Containers, func(c corev1.Container) bool {
+		return strings.Contains(c.Image, provisionerImageSubstrings[name])
+	})
+}
+
 // provisionerOf returns the name of the provisioner that has to delete a volume, or "" if the volume names none.
 func provisionerOf(v *corev1.PersistentVolume) string {
 	name := v.Annotations[api.ProvisionedByAnnotation]
@@ -40,11 +47,8 @@ func provisionerOf(v *corev1.PersistentVolume) string {
 
 // isProvisionerRunning reports whether the named provisioner can create and delete volumes now.
 func (c *volumeController) isProvisionerRunning(name string) bool {
-	image, installed := provisionerImageSubstrings[name]
-	return !installed || slices.ContainsFunc(c.pods.List(), func(pod *corev1.Pod) bool {
-		return isPodReady(pod) && slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
-			return strings.Contains(c.Image, image)
-		})
+	return !ProvisionerNeedsPod(name) || slices.ContainsFunc(c.pods.List(), func(pod *corev1.Pod) bool {
+		return isPodReady(pod) && RunsProvisioner(&pod.Spec, name)
 	})
 }
 
