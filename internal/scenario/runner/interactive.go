@@ -258,7 +258,7 @@ func (r *ScenarioRun) TypeCommand(command string) *InteractiveCommand {
 type ScenarioProgress struct {
 	AnyStepStarted        bool
 	MayHaveChangedCluster bool // a step has started a command that is not known to be read-only
-	InjectedFault         bool
+	InjectedFault         bool // "fault heal" and "fault start" do not count
 }
 
 var readOnlyCommandPattern = regexp.MustCompile(`^(ssh|sleep|wait|echo|printf|cat|ls|grep|awk|cut|head|tail|wc|sort|uniq|tr|jq|` +
@@ -286,11 +286,12 @@ func (r *ScenarioRun) ScenarioProgress() ScenarioProgress {
 	for id := r.steps.started[0].result.Event; id <= sim.EventID(trace.Len()); id++ {
 		switch e := trace.Event(id); {
 		case !fromScenario[e.Cause]:
+		case e.Reason == "Healed" || e.Reason == "MachineStarted": // the end of a fault
 		case e.IsFault():
 			return ScenarioProgress{AnyStepStarted: true, MayHaveChangedCluster: true, InjectedFault: true}
 		case e.Reason != "Step":
 			fromScenario[id] = true
-			if e.Reason == "Command" && !IsReadOnlyCommand(e.Name) {
+			if e.Reason == "Command" && !IsReadOnlyCommand(e.Name) && !strings.HasPrefix(e.Name, "fault heal") {
 				progress.MayHaveChangedCluster = true
 			}
 		}
