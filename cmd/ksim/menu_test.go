@@ -100,7 +100,7 @@ func TestShortcutKeysWorkAfterSSH(t *testing.T) {
 		"enter")
 	assert.Regexp(t, `Name: +worker-1`, shown[6])
 	assert.Contains(t, shown[12], "node/worker-1 cordoned")
-	assert.Equal(t, "worker-2:~ ", f.PromptHostAndDir())
+	assert.Equal(t, "worker-2:~", f.PromptAt(f.Now()).HostAndDir)
 	shown = screensAfterKeys(t, f, 120, 40, "esc", "$", "exit", "enter", "esc", "$", "cd /tmp", "enter", "$", "exit", "enter")
 	assert.Contains(t, shown[3], "Connection to worker-2 closed.")
 	assert.Contains(t, shown[10], "Press q again to quit.", "exit leaves the cockpit from any folder")

@@ -16,8 +16,10 @@ func TestTheMockExamResumesAndEndsWithDebriefs(t *testing.T) {
 	k := startOnTerminal(t, "learn", "mock-exam", "--seed", "7")
 	assert.Contains(t, k.waitFor(promptEnd), "You have 60 minutes")
 	k.run("echo my first command")
-	shown := k.run("done")
-	assert.Contains(t, shown, "Drill 2 of 3")
+	assert.Regexp(t, `\d+ of 60 minutes left for the whole exam`, k.run("status"))
+	startOnTerminal(t, "learn", "mock-exam").waitFor("To start afresh: ksim drill mock-exam --fresh")
+	shown := k.run("wait 61m")
+	assert.Regexp(t, "(?s)The cluster's time of 60:00 is used up.*Drill 2 of 3", shown)
 	assert.NotRegexp(t, "PASSED|The cause|Your grade", shown)
 	k.hangUp()
 

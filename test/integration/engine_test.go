@@ -330,6 +330,25 @@ func TestKubectlEditOpensTheEditorInAllItsUsualForms(t *testing.T) {
 	}
 }
 
+func TestACommentAfterAnEditorCommandIsIgnored(t *testing.T) {
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
+	p.enter("kubectl create configmap notes --from-literal count=x" + keyEnter)
+	text := strings.Replace(p.edit("kubectl edit cm notes # add one"), "count: x", "count: xx", 1)
+	p.requests <- engine.Request{EditedText: &text}
+	p.waitForOutput("configmap/notes edited")
+}
+
+func TestTheEditorOpensAPatternOnlyIfItMatchesOneFile(t *testing.T) {
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
+	p.press("ssh cp-1 vi /etc/kubernetes/manifests/*.yaml" + keyEnter)
+	p.waitForOutput("stands for 4 files")
+	p.press("vi new-{a,b}" + keyEnter)
+	p.waitForOutput("stands for 2 files")
+	text := p.edit("ssh cp-1 vi /etc/kubernetes/manifests/etcd*")
+	assert.Contains(t, text, "name: etcd")
+	p.requests <- engine.Request{EditedText: &text}
+}
+
 func TestTheEditorDoesNotOpenAFileThatCannotBeSaved(t *testing.T) {
 	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
 	for _, start := range []string{"vi", "sudo vi", "ssh worker-1 nano", "ssh worker-1 sudo vi"} {

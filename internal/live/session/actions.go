@@ -111,15 +111,21 @@ func (r *InteractiveRun) advanceToIdle() time.Duration {
 
 // advanceToIdleAfter advances to the given time, and then by whole milliseconds until no event occurs at the current
 // time. It returns that time.
+//
+// A command such as "while sleep 0.001" leaves no millisecond free, so the last millisecond of each second is accepted
+// in any case. A fixed place, unlike a limit on the distance, keeps the action's time when a link is opened again.
 func (r *InteractiveRun) advanceToIdleAfter(at time.Duration) time.Duration {
 	// two actions with the same time would lose their order when saved
 	if n := len(r.Actions); n > 0 && r.Actions[n-1].At == at {
 		at += time.Millisecond
 	}
-	for r.advanceToInputTime(at); r.run.Kernel.Now().Sub(r.start) >= at; r.advanceToInputTime(at) {
-		at += time.Millisecond
+	for ; ; at += time.Millisecond {
+		r.advanceToInputTime(at)
+		isIdle := r.run.Kernel.Now().Sub(r.start) < at
+		if isIdle || (at+time.Millisecond)%time.Second == 0 {
+			return at
+		}
 	}
-	return at
 }
 
 // advanceIfEarlier advances the run to the given time if that is in the future. Unlike Advance, it does not run the remaining events of the
@@ -206,6 +212,7 @@ func (r *InteractiveRun) startCommand(a Action) {
 	if r.Drill.acceptsInput() {
 		enter = r.Drill.Attempt.StartLearnerCommand
 	}
+	r.earlierPrompts = append(r.earlierPrompts, earlierPrompt{r.currentPrompt(), a.At})
 	typed := enter(a.Run)
 	r.commands = append(r.commands, typed)
 	r.lastCommandStart = r.Now()
@@ -310,13 +317,34 @@ func (r *InteractiveRun) TogglePowerCommand(machine string) string {
 	return "fault crash " + printable.ShellQuote(machine)
 }
 
-// PromptHostAndDir returns the machine and directory to show in the prompt, or "" in the administrator's home directory.
-func (r *InteractiveRun) PromptHostAndDir() string {
-	machine, dir := r.Shell().CurrentMachineAndDir()
-	if machine == spec.AdminMachineName && dir == "~" {
-		return ""
+// PromptLocation says where typed commands run.
+type PromptLocation struct {
+	HostAndDir string // such as "cp-1:/etc"; "" in the administrator's home directory
+	IsNested   bool   // the shell was opened by a command such as ssh, so exit returns to another one
+}
+
+// earlierPrompt is the location at which a command was typed.
+type earlierPrompt struct {
+	PromptLocation
+	typedAt time.Duration
+}
+
+// PromptAt returns where a command would run if the session were rewound to the given time, and the command typed then.
+func (r *InteractiveRun) PromptAt(at time.Duration) PromptLocation {
+	for _, prompt := range r.earlierPrompts {
+		if prompt.typedAt > at {
+			return prompt.PromptLocation
+		}
 	}
-	return machine + ":" + dir + " "
+	return r.currentPrompt()
+}
+
+func (r *InteractiveRun) currentPrompt() PromptLocation {
+	location := PromptLocation{IsNested: r.Shell().HasNestedShell()}
+	if machine, dir := r.Shell().CurrentMachineAndDir(); machine != spec.AdminMachineName || dir != "~" {
+		location.HostAndDir = machine + ":" + dir
+	}
+	return location
 }
 
 // PromptClosed reports whether the prompt accepts no more input, because the shell has exited or the drill is over.

@@ -40,6 +40,50 @@ func TestCtrlCKeepsTheVariablesOfTheInterruptedLine(t *testing.T) {
 	assert.Equal(t, "cp-1\n", outputOf(s, "echo $node"))
 }
 
+func TestCtrlCStopsACommandThatHasAnEventInEveryMillisecond(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	s.TypeCommand("for i in $(seq 5000); do sleep 0.001; done")
+	s.Advance(1500*time.Millisecond, neverStopCondition)
+	s.Interrupt()
+	assert.Less(t, s.Now(), 2*time.Second)
+	assert.False(t, s.IsCommandRunning())
+
+	reopened, err := New(s.Scenario, Options{Seed: 1, Actions: s.Actions, StartAt: s.Now()})
+	require.NoError(t, err)
+	defer reopened.Close()
+	assert.Equal(t, s.Actions, reopened.Actions)
+}
+
+func TestThePromptOfAnEarlierTimeIsThatAfterARewind(t *testing.T) {
+	for _, at := range []time.Duration{5 * time.Second, 15 * time.Second, 25 * time.Second} {
+		s := openSleepingScenario(t, 9*time.Second)
+		s.TypeCommand("ssh cp-1")
+		s.Advance(20*time.Second, neverStopCondition)
+		s.TypeCommand("exit")
+		s.Advance(30*time.Second, neverStopCondition)
+		shown := s.PromptAt(at)
+		assert.Equal(t, at == 15*time.Second, shown.IsNested, at)
+		s.Rewind(at)
+		assert.Equal(t, s.PromptAt(at), shown, at)
+	}
+}
+
+func TestARebootEndsALogin(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	outputOf(s, "ssh cp-1")
+	outputOf(s, "reboot")
+	s.Advance(5*time.Minute, neverStopCondition)
+	assert.Equal(t, "Connection to cp-1 closed by remote host.\n", outputOf(s, "hostname"))
+	assert.Equal(t, "admin\n", outputOf(s, "hostname"))
+}
+
+func TestFaultsRunAfterALoginIsLost(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	outputOf(s, "ssh cp-1")
+	outputOf(s, "fault crash cp-1; fault start cp-1")
+	assert.True(t, s.run.Cluster.Machine("cp-1").Up())
+}
+
 func TestAnUnsetVariableEndsOnlyTheLineAtAPrompt(t *testing.T) {
 	s := openSleepingScenario(t, 0)
 	assert.Equal(t, "bash: node: unbound variable\n", outputOf(s, "set -u; echo $node; echo later"))

@@ -141,6 +141,8 @@ type editorCommand struct {
 	readCommand, writeCommand string
 	// checkDirectoryCommand is a command that prints an error if a new file's directory is missing. It is "" for API objects.
 	checkDirectoryCommand string
+	// listFilesCommand is a command that prints one line for each file that the argument matches. It is "" for API objects.
+	listFilesCommand string
 }
 
 // kubectlEditPattern matches kubectl with any flags that have values, and then the subcommand edit with its arguments.
@@ -157,19 +159,36 @@ var editorCommands = []editorCommand{
 		writeCommand: "${1}KUBE_EDITOR='cat >' $3",
 	},
 	{
-		pattern:               regexp.MustCompile(`^((?:sudo|ssh) (?:[^'"|&;<>]* )?)?(vi|vim|nano) +(?:[-+]\S* +)*([^-+|&;<>\s]\S*)$`),
+		pattern:               regexp.MustCompile(`^((?:sudo|ssh) (?:[^'"|&;<>]* )?)?(vi|vim|nano) +(?:[-+]\S* +)*([^-+|&;<>\s][^|&;<>\s]*)$`),
 		program:               "$2",
 		file:                  "$3",
 		readCommand:           "${1}cat $3",
 		writeCommand:          "${1}tee $3 > /dev/null",
 		checkDirectoryCommand: `${1}ls -d "$$(dirname $3)"`,
+		listFilesCommand:      "${1}ls -1d $3",
 	},
+}
+
+// missingFileMessage is part of the error of cat and ls for a file that does not exist.
+const missingFileMessage = "No such file or directory"
+
+// withoutTrailingComment removes the comment that follows a single command. It returns any other line unchanged.
+func withoutTrailingComment(line string) string {
+	file, err := syntax.NewParser().Parse(strings.NewReader(line), "")
+	if err != nil || len(file.Stmts) != 1 {
+		return line
+	}
+	command, rest := line[:file.Stmts[0].End().Offset()], line[file.Stmts[0].End().Offset():]
+	if strings.HasPrefix(strings.TrimSpace(rest), "#") {
+		return command
+	}
+	return line
 }
 
 // RunEditorForCommand opens the editor for a command that needs one, and returns an equivalent non-interactive command that can
 // be replayed. Other commands are returned unchanged. If there is nothing to run, typed is "" and message explains why.
 func (s *Session) RunEditorForCommand(at time.Duration, command string, edit Editor) (typed, message string) {
-	line := strings.TrimSpace(command)
+	line := withoutTrailingComment(strings.TrimSpace(command))
 	i := slices.IndexFunc(editorCommands, func(e editorCommand) bool { return e.pattern.MatchString(line) })
 	if i < 0 || edit == nil {
 		return command, ""
@@ -180,18 +199,24 @@ func (s *Session) RunEditorForCommand(at time.Duration, command string, edit Edi
 	if program != "" && !slices.Contains([]string{"vi", "vim", "nano"}, program) { // a non-interactive editor, such as sed
 		return command, ""
 	}
-	var out, errs strings.Builder
 	always := func() bool { return true }
+	if e.listFilesCommand != "" && strings.ContainsAny(part(e.file), "*?[{$`") {
+		var listed, errs strings.Builder // A missing file counts too, because the editor would create it.
+		s.runInClusterCopy(at, part(e.listFilesCommand), &shell.LiveIO{Stdout: &listed, Stderr: &errs}, always)
+		if count := strings.Count(listed.String(), "\n") + strings.Count(errs.String(), missingFileMessage); count > 1 {
+			return "", fmt.Sprintf("%s stands for %d files. In ksim, the editor opens one file at a time.", part(e.file), count)
+		}
+	}
+	var out, errs strings.Builder
 	status := s.runInClusterCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs}, always)
 	// A missing file is not an error, because the editor creates it. But the text would be lost if its directory is missing, too.
-	const missing = "No such file or directory"
 	if status != 0 {
-		if e.checkDirectoryCommand == "" || !strings.Contains(errs.String(), missing) {
+		if e.checkDirectoryCommand == "" || !strings.Contains(errs.String(), missingFileMessage) {
 			return "", strings.TrimSpace(errs.String())
 		}
 		errs.Reset()
 		s.runInClusterCopy(at, part(e.checkDirectoryCommand), &shell.LiveIO{Stdout: io.Discard, Stderr: &errs}, always)
-		if strings.Contains(errs.String(), missing) {
+		if strings.Contains(errs.String(), missingFileMessage) {
 			return "", part(e.file) + " could not be saved, because its directory does not exist. Create that first, with mkdir -p."
 		}
 	}

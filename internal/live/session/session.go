@@ -520,6 +520,7 @@ type InteractiveRun struct {
 	recorder               *story.Recorder
 	commands               []*runner.InteractiveCommand // the commands that the actions have started
 	commandsWithoutOutput  []*runner.InteractiveCommand // the commands whose output is discarded
+	earlierPrompts         []earlierPrompt              // where each command was typed, oldest first
 	lastCommandStart       time.Duration                // when the most recent command started
 	clientActionCount      int                          // how many of the actions are messages from real clients
 	clock                  time.Duration                // the current time; the last event may be earlier

@@ -129,7 +129,7 @@ func (d *Drill) GivenHints() []string {
 func (d *Drill) Status() string {
 	var b strings.Builder
 	left := (d.TimeLimit() - d.Now()).Truncate(time.Second)
-	fmt.Fprintf(&b, "%s of %s left\n", scenario.FormatScenarioTime(left), scenario.FormatScenarioTime(d.TimeLimit()))
+	fmt.Fprintf(&b, "%s of %s left, in the cluster's time\n", scenario.FormatScenarioTime(left), scenario.FormatScenarioTime(d.TimeLimit()))
 	most := 0
 	list := func(title string, entries []scenario.GradeCriterion, now []runner.ExpectationResult) {
 		if len(entries) > 0 {

@@ -296,7 +296,7 @@ func (c *Cockpit) runUICommand(command string) bool {
 	view, isView := strings.CutPrefix(command, ":")
 	word, rest, _ := strings.Cut(strings.TrimSpace(view), " ")
 	rest = strings.TrimSpace(rest)
-	leaves := word == "q" || word == "quit" || word == "exit" && (isView || !c.session.Shell().HasNestedShell())
+	leaves := word == "q" || word == "quit" || word == "exit" && (isView || !c.session.PromptAt(c.viewTime).IsNested)
 	object, _ := parseWhyArguments(rest)
 	explains := word == "why" && object != ""
 	if !isView && !leaves && !explains && word != "save" && word != "" {
@@ -365,9 +365,9 @@ func (c *Cockpit) Paste(text string) {
 	}
 }
 
-// promptPrefix returns the shell prompt, which names the machine unless it is the admin machine.
+// promptPrefix returns the shell prompt at the time shown, which names the machine unless it is the admin machine.
 func (c *Cockpit) promptPrefix() string {
-	if place := strings.TrimSpace(c.session.PromptHostAndDir()); place != "" {
+	if place := c.session.PromptAt(c.viewTime).HostAndDir; place != "" {
 		return "root@" + place + "# "
 	}
 	return "$ "

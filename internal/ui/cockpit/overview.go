@@ -101,7 +101,7 @@ func (c *Cockpit) drawFooter() {
 		c.overlay(y, styleAction, lines[:min(len(lines), c.maxStatusLines())]...)
 	case filter != "":
 		c.drawText(x, y, styleDim, "/"+filter+"   only matching lines are shown; esc shows all")
-	case c.session.Shell().HasNestedShell():
+	case c.session.PromptAt(c.viewTime).IsNested:
 		const more = 20 // columns reserved on the right for the "more lines" count
 		c.drawText(x, y, styleAction, firstTextThatFits([]string{c.promptPrefix() + " commands run here; exit to return", c.promptPrefix()}, c.width-more))
 	}

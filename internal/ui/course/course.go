@@ -171,7 +171,8 @@ func (c *Course) RecordAnswer(ask string, right bool) {
 // DescribeNext describes what follows the current lesson.
 func (c *Course) DescribeNext() string {
 	text := ""
-	if slices.ContainsFunc(c.MissedQuestions, c.currentLesson.ownsQuestion) {
+	isDueTomorrow := func(m missedQuestion) bool { return c.currentLesson.ownsQuestion(m) && m.Due == c.dateAfterDays(1) }
+	if slices.ContainsFunc(c.MissedQuestions, isDueTomorrow) {
 		text = "Missed questions come back tomorrow. "
 	}
 	switch next := c.nextLesson(c.currentLesson); {

@@ -160,9 +160,7 @@ func (b *browserSession) runPrompt() {
 func (b *browserSession) finishDrill(r *OpenRequest) error {
 	s := b.session
 	b.sendState() // Save the learner's work first, in case the page is closed during the examination.
-	if limit := s.Drill.Attempt.TimeLimit(); s.Now() >= limit {
-		b.streams.PrintNote("The cluster's time of %s is used up.", scenario.FormatScenarioTime(limit))
-	}
+	prompt.NoteIfTimeIsUsedUp(b.streams, s)
 	if b.mockExam != nil {
 		b.streams.PrintNote("This incident is done. You see your points at the end of the exam.")
 		return nil

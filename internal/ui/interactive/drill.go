@@ -117,7 +117,7 @@ func (o *DrillOptions) runLearnerCommands(s *cli.Streams, f *session.Session, ty
 		}
 		return nil
 	}
-	found, err := findUnfinishedSession(s, f.DrillFile(), o.StartNewAttempt)
+	found, err := findUnfinishedSession(s, f.DrillFile(), o.StartNewAttempt, freshHint)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (o *DrillOptions) runLearnerCommands(s *cli.Streams, f *session.Session, ty
 	if f.PromptClosed() { // The drill has changed since the session was saved, and the replayed commands now end it.
 		f.SaveDrill()
 	}
-	return runAtTerminal(s, f, drillChanged)
+	return runAtTerminal(&prompt.Prompt{Streams: s, Session: f}, drillChanged)
 }
 
 // printTask prints the task of a drill that has just been opened.
@@ -151,11 +151,12 @@ func runScript(s *cli.Streams, f *session.Session, typed *drill.SavedSession) {
 }
 
 // runAtTerminal prompts for the commands of a drill until it is over. It fails if the terminal is closed before that.
-func runAtTerminal(s *cli.Streams, f *session.Session, drillChanged bool) error {
+func runAtTerminal(p *prompt.Prompt, drillChanged bool) error {
+	s, f := p.Streams, p.Session
 	if drillChanged {
 		s.PrintNote("%s", drillChangedWarning)
 	}
 	printTypedSoFar(s, f)
 	s.PrintNote("Time passes only while a command runs. Also: %s.\n", f.Drill.Attempt.BuiltinCommandList())
-	return (&prompt.Prompt{Streams: s, Session: f}).RunInteractive()
+	return p.RunInteractive()
 }

@@ -12,6 +12,7 @@ import (
 	"ksim/internal/report/printable"
 	"ksim/internal/teach/drill"
 	"ksim/internal/ui/cli"
+	"ksim/internal/ui/prompt"
 )
 
 // examAttempt is one student's attempt at an exam.
@@ -161,7 +162,11 @@ func (at *examAttempt) runAtTerminal() error {
 
 // resume restores the commands and the elapsed time of the student's unfinished attempt, if there is one.
 func (at *examAttempt) resume() error {
-	found, err := findUnfinishedSession(at.streams, at.file, at.options.StartNewAttempt)
+	howToStartAfresh := freshHint
+	if at.isMock { // The mock exam may have been started by ksim learn, which has no --fresh flag.
+		howToStartAfresh = fmt.Sprintf("To start afresh: ksim drill %s --fresh", at.Name)
+	}
+	found, err := findUnfinishedSession(at.streams, at.file, at.options.StartNewAttempt, howToStartAfresh)
 	if err != nil || found.Session == nil {
 		return err
 	}
@@ -171,10 +176,6 @@ func (at *examAttempt) resume() error {
 	at.startedAt = at.startedAt.Add(-time.Duration(saved.ExamDurationMinutes) * time.Minute)
 	if began := time.Unix(saved.Unfinished.Began, 0); saved.Unfinished.Began > 0 && began.Before(at.startedAt) {
 		at.startedAt = began
-	}
-	howToStartAfresh := freshHint
-	if at.isMock { // The mock exam may have been started by ksim learn, which has no --fresh flag.
-		howToStartAfresh = fmt.Sprintf("To start afresh: ksim drill %s --fresh", at.Name)
 	}
 	at.streams.PrintNote("Resuming the exam from %s. %s\n", printable.ShellQuote(found.From), howToStartAfresh)
 	for _, part := range at.sessions {
@@ -212,9 +213,11 @@ func (at *examAttempt) runDrillAtTerminal(i int) error {
 			at.file.AfterUndo = f.HasJustUndone()
 			f.AddMessage(at.save(isLast && f.PromptClosed()))
 		})
-		if err := runAtTerminal(at.interactiveStreams, f, drillChanged); err != nil {
+		p := &prompt.Prompt{Streams: at.interactiveStreams, Session: f, ExamClock: at.clockText}
+		if err := runAtTerminal(p, drillChanged); err != nil {
 			return err
 		}
+		prompt.NoteIfTimeIsUsedUp(at.interactiveStreams, f)
 	}
 	at.grade(i, f)
 	fmt.Fprintln(at.interactiveStreams.Out)
@@ -272,6 +275,14 @@ func (at *examAttempt) usedMinutes() int { return int(time.Since(at.startedAt).M
 
 func (at *examAttempt) printHeading(i int) {
 	fmt.Fprintf(at.interactiveStreams.Out, "Drill %d of %d, worth %d points.%s\n\n", i+1, len(at.Drills), at.Drills[i].Points, at.timeLeftText())
+}
+
+// clockText returns the line of "status" about the exam's real time, or "" if the exam has no time limit.
+func (at *examAttempt) clockText() string {
+	if at.Minutes == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d minutes left for the whole exam, in real time\n", max(at.Minutes-at.usedMinutes(), 0), at.Minutes)
 }
 
 // timeLeftText describes the remaining time, or returns "" if the exam has no time limit.

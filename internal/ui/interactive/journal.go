@@ -19,8 +19,8 @@ const freshHint = "To start afresh, add --fresh."
 const drillChangedWarning = "warning: the drill or ksim has changed since then, so your commands may have had other effects"
 
 // findUnfinishedSession looks for an unfinished attempt at the same drill as file, and takes over its session file in order to resume it.
-// It prints any notes about other session files. If fresh is set, it returns an empty result.
-func findUnfinishedSession(s *cli.Streams, file *session.DrillFile, fresh bool) (session.Resumption, error) {
+// It prints any notes about other session files. If fresh is set, it returns an empty result. An error ends with howToStartAfresh.
+func findUnfinishedSession(s *cli.Streams, file *session.DrillFile, fresh bool, howToStartAfresh string) (session.Resumption, error) {
 	if fresh {
 		return session.Resumption{}, nil
 	}
@@ -29,7 +29,7 @@ func findUnfinishedSession(s *cli.Streams, file *session.DrillFile, fresh bool) 
 		s.PrintNote("%s", printable.EscapeLine(note))
 	}
 	if err != nil {
-		return found, fmt.Errorf("%w. For a separate attempt, add --fresh", err)
+		return found, fmt.Errorf("%w. %s", err, howToStartAfresh)
 	}
 	return found, nil
 }
@@ -70,7 +70,7 @@ func printMessages(s *cli.Streams, f *session.Session) {
 // unfinished session of the drill, if there is one, and says so together with howToStartAfresh.
 func KeepDrillJournal(s *cli.Streams, f *session.Session, fresh bool, howToStartAfresh string) error {
 	hasOwnCommands := len(f.Actions) > 0 // true if the session was opened from a link that contains commands
-	found, err := findUnfinishedSession(s, f.DrillFile(), fresh || hasOwnCommands)
+	found, err := findUnfinishedSession(s, f.DrillFile(), fresh || hasOwnCommands, howToStartAfresh)
 	if err != nil {
 		return err
 	}

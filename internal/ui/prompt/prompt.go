@@ -37,6 +37,8 @@ type Prompt struct {
 	*cli.Streams
 	Session    *session.Session
 	Transcript io.Writer // receives a copy of all input and output; may be nil
+	// ExamClock, if not nil, returns a line about the real time that is left in an exam. The status command prints it first.
+	ExamClock func() string
 
 	userInput       Terminal // reads the user's input; nil if the commands come from a script
 	lastExitStatus  int      // exit status of the latest command
@@ -159,6 +161,13 @@ func (p *Prompt) attachToSession(readLine func() (string, bool)) {
 func (p *Prompt) PrintFinalNotices() {
 	for _, line := range p.Session.TakeFinalNotices() {
 		fmt.Fprintln(p.teeTranscript(p.Err), line)
+	}
+}
+
+// NoteIfTimeIsUsedUp tells the user if a drill has ended because of its time limit.
+func NoteIfTimeIsUsedUp(streams *cli.Streams, s *session.Session) {
+	if limit := s.Drill.Attempt.TimeLimit(); s.Now() >= limit {
+		streams.PrintNote("The cluster's time of %s is used up.", scenario.FormatScenarioTime(limit))
 	}
 }
 
@@ -316,6 +325,8 @@ func (p *Prompt) runBuiltin(command string) bool {
 	case answered && name == "task":
 		story.WriteMarkdown(p.teeTranscript(p.Out), p.Style("auto"), text)
 		return true
+	case answered && name == "status" && p.ExamClock != nil:
+		text = p.ExamClock() + text
 	case answered:
 	case command == "help":
 		text = helpText
