@@ -362,6 +362,13 @@
       follow(time);
     }
 
+    function goToTimeInAddress() {
+      const named = timeInAddress();
+      if (named !== null && named <= timeline.length) {
+        goTo(named);
+      }
+    }
+
     drawTimeline(section, timeline);
     run.classList.add('interactive');
     follow(0);
@@ -383,10 +390,8 @@
       stage = createStage(host, scene, {});
       stage.showStep(scene.steps.findIndex(step => !step.aside));
     }
-    const named = timeInAddress();
-    if (named !== null && named <= timeline.length) {
-      goTo(named);
-    }
+    goToTimeInAddress();
+    addEventListener('hashchange', goToTimeInAddress);
   }
 
   for (const run of document.querySelectorAll('.run:has(.timeline)')) {

@@ -86,7 +86,7 @@ func answer(page *browsertest.Page, q *lessonQuestion, correctly bool) {
 		if !correctly {
 			seconds += 2*q.Within.Seconds() + 1
 		}
-		page.Type(fmt.Sprintf("%s%.1fs%s", browsertest.Tab, seconds, browsertest.Enter))
+		page.Type(fmt.Sprintf("%sabout 0 hours, %.1fs%s", browsertest.Tab, seconds, browsertest.Enter))
 		return
 	}
 	choice := q.CorrectAnswer.Choice
@@ -201,6 +201,14 @@ func TestALessonWorksFromADiskOnAPhone(t *testing.T) {
 	page.CheckAccessibility()
 	finishLesson(t, page, e)
 	assert.True(t, page.IsTrue("document.documentElement.scrollWidth <= innerWidth"), "the page is not wider than the screen")
+}
+
+func TestALinkToAMomentWorksOnAnOpenPage(t *testing.T) {
+	_, address := serveSmallSite(t)
+	page := browsertest.Open(t, address+"scenarios/node-failure/#2:00", browsertest.Options{})
+	page.WaitForText(".timeline-clock", "2:00")
+	page.Evaluate(`location.hash = '#7:00'`, nil)
+	page.WaitForText(".timeline-clock", "7:00")
 }
 
 func TestCodeBlocksOfAChapterKeepTheirLines(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"ksim/internal/host/files"
 	"ksim/internal/live/session"
 	"ksim/internal/report/pages"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/steps"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
@@ -87,7 +88,9 @@ func newScenarioEntry(work *cli.Executor, in *cli.ScenarioInput) (*scenarioEntry
 		return nil, err
 	}
 	if file := in.File(); file != "" { // strip the author's directory, which means nothing on a visitor's computer
-		run.Source = strings.TrimPrefix(in.Source, strings.TrimSuffix(file, filepath.Base(file)))
+		folder := strings.TrimSuffix(file, filepath.Base(file))
+		run.Source = strings.TrimPrefix(in.Source, folder)
+		run.Suggestion = strings.Replace(run.Suggestion, printable.ShellQuote(in.Word), printable.ShellQuote(strings.TrimPrefix(in.Word, folder)), 1)
 	}
 	run.Title = cmp.Or(run.Title, run.Name)
 	e := &scenarioEntry{RunRecord: run, Params: in.Params, Task: in.Task, Sealed: in.IsHiddenFromLearner(), scenes: map[string][]byte{}}

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -92,6 +93,81 @@ func TestAVisitedFileIsAvailableWithoutItsServer(t *testing.T) {
 
 	server.Close()
 	assert.Equal(t, "visited", fetchText(page, "/note.txt"))
+}
+
+func TestAFileThatKsimDidNotGenerateIsNeverStale(t *testing.T) {
+	folder := t.TempDir()
+	writeOfflineSite(t, folder, "")
+	server := serveLikeAStaticHost(t, folder)
+	page := openWithServiceWorker(t, server.URL+"/course/")
+	for i, day := range []string{"Monday", "Friday"} {
+		path := filepath.Join(folder, "exam-day.txt")
+		require.NoError(t, os.WriteFile(path, []byte(day), 0o644))
+		require.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(time.Duration(i)*time.Minute)))
+		assert.Equal(t, day, fetchText(page, "/exam-day.txt"))
+		page.Wait(fmt.Sprintf(`caches.match('/exam-day.txt').then(async file => window.day = await file?.text()) && window.day === %q`, day))
+	}
+	server.Close()
+	assert.Equal(t, "Friday", fetchText(page, "/exam-day.txt"))
+}
+
+func TestANewVersionIsAnnouncedAndKeptLikeTheOldOne(t *testing.T) {
+	folder := t.TempDir()
+	writeOfflineSite(t, folder, "old")
+	server := serveLikeAStaticHost(t, folder)
+	page := openWithServiceWorker(t, server.URL+"/course/")
+	require.Equal(t, "The whole site is kept.", keepWholeSite(page))
+	page.Navigate(server.URL + "/course/")
+	assert.NotContains(t, page.Text("main"), "older copy")
+
+	writeOfflineSite(t, folder, "new")
+	for _, name := range []string{serviceWorkerFile, "note.txt"} { // HTTP compares the times of files in whole seconds.
+		require.NoError(t, os.Chtimes(filepath.Join(folder, name), time.Time{}, time.Now().Add(time.Minute)))
+	}
+	page.Evaluate(`navigator.serviceWorker.ready.then(found => found.update())`, nil)
+	page.WaitForText("main", "you are seeing an older copy")
+	server.Close()
+	assert.Equal(t, "new", fetchText(page, "/note.txt"))
+}
+
+func TestAKeptSiteSurvivesAFailedUpdate(t *testing.T) {
+	folder := t.TempDir()
+	writeOfflineSite(t, folder, "old")
+	var isFailing atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isFailing.Load() && r.URL.Path == "/large.data" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		http.FileServer(http.Dir(folder)).ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	page := openWithServiceWorker(t, server.URL+"/course/")
+	require.Equal(t, "The whole site is kept.", keepWholeSite(page))
+
+	isFailing.Store(true)
+	writeOfflineSite(t, folder, "new")
+	require.NoError(t, os.Chtimes(filepath.Join(folder, serviceWorkerFile), time.Time{}, time.Now().Add(time.Minute)))
+	page.Evaluate(`navigator.serviceWorker.ready.then(found => {
+		found.onupdatefound = () => { window.newWorker = found.installing }
+		return found.update()
+	})`, nil)
+	page.Wait(`['redundant', 'activated'].includes(window.newWorker?.state)`)
+	server.Close()
+	assert.Equal(t, "old", fetchText(page, "/note.txt"))
+}
+
+func TestSitesOnOneHostKeepTheirOwnResults(t *testing.T) {
+	folder := t.TempDir()
+	writeOfflineSite(t, filepath.Join(folder, "spring"), "")
+	writeOfflineSite(t, filepath.Join(folder, "autumn"), "")
+	server := serveLikeAStaticHost(t, folder)
+	page := browsertest.Open(t, server.URL+"/spring/course/", browsertest.Options{})
+	page.Evaluate(`site.recordLessonScore('node-failure', 3, 3)`, nil)
+	for path, hasResult := range map[string]bool{"/spring/course/node-failure/": true, "/autumn/course/": false} {
+		page.Navigate(server.URL + path)
+		assert.Equal(t, hasResult, page.IsTrue(`'node-failure' in site.readProgress()`), path)
+	}
 }
 
 func TestTheServiceWorkerFollowsRedirects(t *testing.T) {

@@ -2,8 +2,14 @@
 
 // site holds the helpers that the scripts of all pages share.
 const site = (() => {
-  const PROGRESS_KEY = 'ksim'
+  const rootPath = new URL('..', document.currentScript.src).pathname
+  const PROGRESS_KEY = storageKey('progress')
   const isEmbedded = new URLSearchParams(location.search).has('embed') && parent !== window
+
+  // storageKey returns the key under which this site keeps something in localStorage, which all sites on one host share.
+  function storageKey(name) {
+    return `ksim ${name} at ${rootPath}`
+  }
 
   // element returns a new element. Strings among the children become text, never markup.
   function element(tag, className, ...children) {
@@ -71,5 +77,5 @@ const site = (() => {
     notifyParent({ksim: 'grade', score, max})
   }
 
-  return {isEmbedded, element, loadScript, loadData, notifyParent, readProgress, recordLessonScore, recordDrillGrade}
+  return {isEmbedded, storageKey, element, loadScript, loadData, notifyParent, readProgress, recordLessonScore, recordDrillGrade}
 })()

@@ -3,7 +3,7 @@
 // PracticeJournal keeps a learner's attempts at a drill in the browser, so that they outlast the tab.
 class PracticeJournal {
   constructor(scenario, student) {
-    this.storageKey = `ksim drill ${scenario} ${student.toLowerCase()}`
+    this.storageKey = site.storageKey(`drill ${scenario} ${student.toLowerCase()}`)
     this.allowsNewAttempt = true
   }
 

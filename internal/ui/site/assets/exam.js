@@ -8,7 +8,8 @@ const MILLISECONDS_PER_MINUTE = 60000
 class ExamAttempt {
   constructor(name, student) {
     this.name = name
-    this.storageKey = `ksim exam ${name} ${student.toLowerCase()}`
+    const {folder} = document.getElementById('exam-time').dataset // A student's own pages move if the exam gets a new secret.
+    this.storageKey = site.storageKey(`${folder} ${name} ${student.toLowerCase()}`)
   }
 
   // read returns when the exam began and was last worked on. For each drill that was started, it also has the saved session,

@@ -12,8 +12,26 @@
     new ResizeObserver(reportHeight).observe(document.body)
   }
 
+  // announceNewVersion tells the reader that this page, which came from the cache, is out of date. It does not reload the page,
+  // because that would interrupt a lesson or a drill.
+  function announceNewVersion() {
+    if (document.getElementById('new-version')) {
+      return
+    }
+    const button = site.element('button', '', 'Load the new version')
+    button.addEventListener('click', () => location.reload())
+    const notice = site.element('p', 'new-version', 'This site has changed, and you are seeing an older copy. ', button)
+    notice.id = 'new-version'
+    notice.role = 'alert'
+    document.querySelector('main').prepend(notice)
+  }
+
   // setUpOfflineUse starts the service worker, and connects it to the button that caches the whole site.
   async function setUpOfflineUse(workerURL) {
+    // The first worker of a site finds a page that came from the network. A worker of a site further up is another site's.
+    if (navigator.serviceWorker.controller?.scriptURL === new URL(workerURL, location).href) {
+      navigator.serviceWorker.addEventListener('controllerchange', announceNewVersion)
+    }
     try {
       await navigator.serviceWorker.register(workerURL)
     } catch {

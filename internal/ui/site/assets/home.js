@@ -58,16 +58,21 @@
     return host.dataset.machines.split(' ')
   }
 
-  async function start() {
-    healthyScene = await site.loadData('data/home/healthy.js')
-    stage = createStage(host, healthyScene, {stepList: true, lensSwitch: true, onMachineClick: toggleMachine})
-    showHealthyCluster()
-    plugInButton.addEventListener('click', () => unplug([]))
+  function unplugMachinesInAddress() {
     const named = location.hash.slice(1).split('+')
     const machines = pluggableMachines().filter(name => named.includes(name)).slice(0, 2)
     if (machines.length > 0) {
       unplug(machines)
     }
+  }
+
+  async function start() {
+    healthyScene = await site.loadData('data/home/healthy.js')
+    stage = createStage(host, healthyScene, {stepList: true, lensSwitch: true, onMachineClick: toggleMachine})
+    showHealthyCluster()
+    plugInButton.addEventListener('click', () => unplug([]))
+    unplugMachinesInAddress()
+    addEventListener('hashchange', unplugMachinesInAddress)
   }
 
   start()

@@ -3,16 +3,22 @@
 // Runs the lessons of a page. A lesson's text is all in its HTML (templates/lesson.html). This script reveals it step by
 // step, asks each question before its step plays, and keeps the stage at the step that the text shows.
 {
-  // parseSeconds reads a duration such as 50, 50s, 1m10s, 6 minutes or 1:10. It returns NaN for anything else.
+  const SECONDS_PER_UNIT = new Map(Object.entries({
+    '': 1, ms: 0.001, millisecond: 0.001, s: 1, sec: 1, second: 1, m: 60, min: 60, minute: 60, h: 3600, hour: 3600,
+  }))
+
+  // parseSeconds reads a duration such as 50, 50s, 1m10s, about 6 minutes or 1:10, as ksim learn does. It returns NaN for
+  // anything else.
   function parseSeconds(text) {
-    const clock = /^(\d+):(\d\d)$/
-    const units = /^(?:(\d+(?:\.\d+)?) *m(?:in[a-z]*)? *)?(?:(\d+(?:\.\d+)?) *(?:s[a-z]*)?)?$/
-    const cleaned = text.trim().toLowerCase()
-    const [, minutes, seconds] = cleaned.match(clock) ?? cleaned.match(units) ?? []
-    if (!minutes && !seconds) {
+    const numberWithUnit = /(\d+(?:\.\d+)?) ?([a-z]*)/g
+    const plain = text.toLowerCase().replace(/\b(about|after|around|and)\b|[~,]/g, ' ').trim().replace(/^(\d+):([0-5]\d)$/, '$1m$2s')
+    const parts = [...plain.matchAll(numberWithUnit)]
+    const lacksUnit = parts.length > 1 && parts.some(([, , unit]) => unit === '')
+    if (parts.length === 0 || lacksUnit || plain.replace(numberWithUnit, '').trim() !== '') {
       return NaN
     }
-    return 60 * Number(minutes ?? 0) + Number(seconds ?? 0)
+    const secondsOf = unit => SECONDS_PER_UNIT.get(unit) ?? SECONDS_PER_UNIT.get(unit.replace(/s$/, '')) ?? NaN
+    return parts.reduce((total, [, number, unit]) => total + Number(number) * secondsOf(unit), 0)
   }
 
   // copyForConsole returns a copy of a command with its output, in which the first line stays in view while the rest scrolls.
@@ -36,6 +42,11 @@
       this.prediction = null // the learner's answer in words
       this.isRight = false
       form.addEventListener('input', event => event.target.setCustomValidity(''))
+      form.addEventListener('click', event => {
+        if (event.detail > 1 && event.target.closest('button')) {
+          event.preventDefault() // The question has appeared under the pointer between the clicks of a double click.
+        }
+      })
       form.addEventListener('submit', event => {
         event.preventDefault()
         if (this.readAnswer(event.submitter)) {

@@ -3,7 +3,7 @@
 // The mock exam: generated incidents against the clock. The attempt is kept in this browser, and the engine grades nothing
 // until it has ended.
 
-const MOCK_EXAM_KEY = 'ksim mock exam'
+const MOCK_EXAM_KEY = site.storageKey('mock exam')
 
 // readAttempt returns the stored attempt, or null. It has:
 //   seed      what the incidents are drawn from
