@@ -77,7 +77,9 @@ steps:
       ssh cp-1 systemctl start kube-apiserver
   - name: the pod is gone
     after: 1m
-    run: kubectl get pods
+    run: |
+      kubectl get pods
+      ssh worker-1 crictl ps
 
 expect:
   - name: the newer pod is running before the restore
@@ -97,7 +99,9 @@ expect:
 
 questions:
   - before: the members start as a new cluster
-    ask: A pod was created after the snapshot, and its container is still running. What happens to it?
+    ask: >-
+      A pod was created after the snapshot, and its container is still running. The snapshot is restored with
+      --bump-revision and --mark-compacted. What happens to the container?
     choices: [it keeps running until its node reboots, its kubelet stops it within seconds, etcd learns about it and lists it again]
     answer: 2
     shown: its kubelet stops it without being restarted

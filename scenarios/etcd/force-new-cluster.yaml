@@ -31,7 +31,7 @@ steps:
       fault crash $2 $3
   - name: no write succeeds
     after: 1m
-    run: kubectl get nodes --request-timeout=10s
+    run: kubectl create configmap note --request-timeout=10s
     exit: 1
 
 expect:

@@ -86,3 +86,17 @@ questions:
       - etcd.members.size() == 4 && etcd.members.filter(m, etcd.members[m].up).size() == 2 && etcd.quorum
       - etcd.members.size() == 4 && etcd.members.filter(m, etcd.members[m].up).size() == 1 && etcd.quorum
     because: The quorum of four members is three, so they tolerate one failure, just as three members do.
+
+stage:
+  steps:
+    - {step: fault/etcd-2, lesson: false}
+    - {step: fault/etcd-3, lesson: false}
+    - {step: fault/etcd-4, lesson: false}
+    - {step: switched-on/etcd-1, lesson: false}
+    - step: member-removed/etcd-5
+      lesson: true
+      sentence: After the rounds with seven, six and five members, four are left.
+    - {step: fault/etcd-1/3, lesson: true}
+    - {step: elected/2, lesson: true}
+    - {step: fault/etcd-2/4, lesson: true}
+    - {step: quorum-lost/4, lesson: true}

@@ -49,6 +49,8 @@ files:
         --peer-trusted-ca-file=/etc/etcd/ca.crt --peer-client-cert-auth=true
       Type=notify
 
+traffic: [{name: writes, api: write, every: 1s, timeout: 2s}]
+
 steps:
   - name: a third etcd member is added on the same machine as the first
     at: 10s

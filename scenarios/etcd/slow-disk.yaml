@@ -84,3 +84,8 @@ questions:
     answer: 3
     shown: with the slow disk, they take 10 seconds
     because: Starting a pod takes several writes in sequence, and each one has to wait for the leader's disk.
+
+stage:
+  steps:
+    - step: running/during
+      reason: That is more than 10 s after the command, because every write on the way waits for the disk.

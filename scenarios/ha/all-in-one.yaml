@@ -90,3 +90,12 @@ questions:
       - '!traffic["writes"].up && traffic["users"].up'
       - '!traffic["writes"].up && !traffic["users"].up'
     because: A drain does not move the etcd member. One of three is no quorum, but the pods on cp-1 run without the API.
+
+stage:
+  steps:
+    - {step: recovered/users, lesson: true}
+    - {step: quorum-lost, lesson: true}
+    - {step: undisturbed/users, lesson: true}
+    - {step: virtual-ip/cp-2, lesson: false}
+    - {step: virtual-ip-dropped, lesson: false}
+    - {step: failing/writes/2, lesson: false}

@@ -48,7 +48,7 @@ questions:
   - before: cp-1 loses power
     ask: >-
       The AWS load balancer checks every 10 s, and all three targets have failed every check so far. Now one of them
-      dies. What do users notice?
+      dies. What do clients of the API notice?
     choices: [nothing, a third of their requests fail for about half a minute, a third of their requests fail until somebody intervenes]
     answer: 3
     shown: a third of the requests keep failing
@@ -58,3 +58,8 @@ questions:
       - traffic["users"].failed > 0 && traffic["users"].failed <= 45
       - traffic["users"].failed > 45
     because: No target is healthy, so the load balancer sends connections to all of them, including the dead one.
+
+stage:
+  steps:
+    - {step: balancer-drops/cp-2, lesson: false}
+    - {step: balancer-drops/cp-3, lesson: true}

@@ -77,3 +77,12 @@ questions:
     answer: 3
     shown: the pod is evicted five minutes after the takeover, not the worker's crash
     because: The new controller manager does not know how long the worker has been NotReady, so it restarts the timer from zero.
+
+stage:
+  steps:
+    - {step: takeover/controller-manager, lesson: true}
+    - step: tolerated/worker-1/2
+      lesson: true
+      sentence: The new controller manager taints worker-1 again, and the 300 s begin anew.
+    - {step: normal/heartbeats, lesson: false}
+    - {step: not-ready/worker-1, lesson: false}

@@ -43,6 +43,9 @@ traffic:
 steps:
   - {name: the load balancer burns down, at: 1m, run: fault crash lb-1}
   - {name: kubectl gets no response, at: 2m, run: kubectl get nodes, exit: 1}
+  - name: an API server says that the workers are NotReady
+    after: 0s
+    run: kubectl --server https://cp-1:6443 get nodes
 
 expect:
   - name: every API server is ready

@@ -49,7 +49,9 @@ expect:
 
 questions:
   - before: haproxy hangs on the node with the virtual IP
-    ask: keepalived checks haproxy every 3 seconds, as in the kubeadm guide. After how many seconds does the virtual IP move?
+    ask: >-
+      haproxy hangs on the node with the virtual IP. keepalived checks it every 3 seconds, with "fall 10", as in the
+      kubeadm guide. After how many seconds does the virtual IP move?
     measured: another node takes the address
     within: 5s
     because: The script has to fail ten times, which takes about 30 s. The other nodes then wait another 3.6 s.

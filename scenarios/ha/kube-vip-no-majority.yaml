@@ -52,7 +52,9 @@ expect:
 
 questions:
   - before: two of three etcd servers lose power
-    ask: The control plane nodes and their API servers keep running. Which node has the virtual IP 40 seconds later?
+    ask: >-
+      Two of three etcd members lose power. The control plane nodes and their API servers keep running. Which node has
+      the virtual IP 40 seconds later?
     choices: [one of them, all three, none]
     answer: 3
     shown: no node has the address

@@ -30,7 +30,7 @@ steps:
   - name: the disks of all control plane nodes stall
     at: 20s
     run: fault slow-disk role/control-plane 6s
-  - name: the disks are fast again
+  - name: new writes to the disks are fast again, but those under way still take 6 s
     at: 21s
     run: fault heal
 

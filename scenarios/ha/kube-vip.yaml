@@ -83,3 +83,7 @@ questions:
       - traffic["users"].failed >= 100 && traffic["users"].up
       - '!traffic["users"].up'
     because: kube-vip renews the Lease through its local API server. Without that server, the Lease expires.
+
+stage:
+  steps:
+    - {step: virtual-ip/cp-2, lesson: true}

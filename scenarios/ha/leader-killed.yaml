@@ -52,10 +52,12 @@ expect:
 
 questions:
   - before: the active controller manager crashes
-    ask: The active controller manager crashes. After how many seconds does another one take over?
+    ask: The active controller manager crashes. After how many seconds is there a leader again?
     measured: a standby takes over
     within: 5s
-    because: A standby waits until the Lease has not been renewed for 15 s. It checks the Lease every 2 to 4 s.
+    because: |
+      A standby waits until the Lease has not been renewed for 15 s. It checks the Lease every 2 to 4 s. The restarted
+      process is a standby too, and may win.
 
 stage:
   steps:

@@ -61,3 +61,12 @@ questions:
       - traffic["users"].failed == 0
       - traffic["users"].failed > 0
     because: The port closes immediately, and the load balancer keeps sending connections to it until two health checks have failed.
+
+stage:
+  steps:
+    - {step: failing/users, lesson: true}
+    - step: do/another-change-restarts-it-now-with-the-delay
+      lesson: true
+    - step: balancer-drops/cp-1/2
+      lesson: true
+      reason: This time the API server is still serving, so no request has failed.

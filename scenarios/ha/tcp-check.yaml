@@ -58,7 +58,7 @@ questions:
   - before: etcd stops on cp-1
     ask: >-
       etcd stops on one of three control plane nodes, so that node's API server cannot serve requests. The load balancer
-      only checks whether the port is open. What do users notice?
+      only checks whether the port is open. What do clients of the API, such as kubectl, notice?
     choices: [nothing, a third of their requests fail for a few seconds, a third of their requests fail until somebody intervenes]
     answer: 3
     shown: with a TCP check, a third of the requests fail

@@ -90,3 +90,9 @@ questions:
     because: |
       One pod may be unavailable, and the one on the dead worker already is. So the old ones on the other workers stay,
       and leave no room for new ones.
+
+stage:
+  steps:
+    - step: do/the-new-pod-is-pending-and-two-old-ones-are-running
+      deciding: ' Pending '
+      reason: Anti-affinity keeps it off the two workers that are left, because each has an old pod.

@@ -73,7 +73,7 @@ questions:
   - before: worker-1 loses power
     ask: |
       Three workers have 4 CPUs each. Six pods request 1.5 CPUs each, and use almost nothing. worker-1 dies with two of
-      them. How many pods are ready eight minutes later?
+      them. How many pods can serve requests eight minutes later?
     choices: [six, five, four]
     answer: 3
     shown: no node takes them
@@ -84,3 +84,8 @@ questions:
       - podsOf("web").ready().size() == 4
     because: |
       On each of the other workers, 3 of 4 CPUs are taken. The scheduler counts what pods request, not what they use.
+
+stage:
+  steps:
+    - step: do/two-new-pods-are-pending
+      reason: The Terminating pods were on worker-1. Their 1/1 is the last thing that its kubelet reported.

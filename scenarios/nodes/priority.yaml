@@ -85,7 +85,7 @@ questions:
   - before: worker-1 loses power
     ask: |
       Three workers have room for two pods each. web and report have three pods each, and web has the higher priority.
-      worker-1 dies. How many pods of each are ready seven minutes later?
+      worker-1 dies. How many pods of each can serve requests seven minutes later?
     choices: [3 web and 1 report, 2 web and 2 report, 3 web and 3 report]
     answer: 1
     shown: report has one pod left, and two wait
@@ -97,3 +97,9 @@ questions:
     because: |
       There is room for four of the six pods. The scheduler preempts a running report pod to make room for the new web
       pod.
+
+stage:
+  steps:
+    - {step: preempted/report, lesson: true}
+    - step: do/web-has-all-its-pods-and-two-report-pods-are-pending
+      reason: The Terminating pods were on worker-1. Their 1/1 is the last thing that its kubelet reported.

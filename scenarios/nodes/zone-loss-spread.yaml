@@ -74,7 +74,7 @@ questions:
   - before: zone c loses power
     ask: |
       Six pods are spread across three zones, with maxSkew: 1 and DoNotSchedule. One zone loses power. The other zones
-      have room for all the pods. How many pods are ready eight minutes later?
+      have room for all the pods. How many pods can serve requests eight minutes later?
     choices: [six, five, four]
     answer: 3
     shown: no worker takes the new ones
@@ -86,3 +86,8 @@ questions:
     because: |
       The lost zone still counts, with zero pods. A third pod in another zone would create a skew of three, and only one
       is allowed.
+
+stage:
+  steps:
+    - step: do/two-pods-are-pending-and-four-workers-have-room
+      reason: The Terminating pods were on the lost nodes. Their 1/1 is the last thing that their kubelets reported.

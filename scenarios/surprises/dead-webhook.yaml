@@ -135,7 +135,9 @@ expect:
 
 questions:
   - before: worker-1 loses power
-    ask: worker-1 runs the webhook's only pod and one of the shop's two. Which of them has been replaced seven minutes later?
+    ask: >-
+      worker-1 runs the webhook's only pod and one of the shop's two, and loses power. Which of them has been replaced
+      seven minutes later?
     choices: [both, only the webhook's pod, only the shop's pod, neither]
     answer: 4
     shown: no pod is replaced, not even the webhook's own

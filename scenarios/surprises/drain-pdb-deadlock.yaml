@@ -95,7 +95,7 @@ questions:
     ask: worker-1 is empty and still cordoned. One of two caches must stay healthy. What does the drain of worker-2 do?
     choices:
       - it evicts the cache, since there are two and the PDB requires only one
-      - it keeps retrying forever
+      - it keeps retrying, and never evicts the cache
       - it waits a minute for the first cache, and then evicts the second one
     answer: 2
     shown: so the other one is not evicted

@@ -84,3 +84,8 @@ questions:
       - machines.filter(m, machines[m].containers.exists(c, c.pod == "db-0" && c.running)).size() == 2
     because: |
       Force deletion only removes the pod from the API. The machine has no way to find out, and the replacement starts.
+
+stage:
+  steps:
+    - step: do/kubectl-shows-one-db-0
+      reason: The old db-0 still runs on the machine that is cut off.

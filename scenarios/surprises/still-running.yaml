@@ -71,3 +71,8 @@ questions:
     prints: ['1/1 +Running', '0/1 +Running', 'Unknown', 'Terminating']
     because: |
       Both columns show the kubelet's last report, and the kubelet on a dead machine cannot correct it.
+
+stage:
+  steps:
+    - step: do/its-ready-condition-is-false
+      reason: The controller manager has set it, because the node is NotReady.

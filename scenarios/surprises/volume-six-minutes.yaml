@@ -75,7 +75,7 @@ expect:
 
 questions:
   - before: the administrator force-deletes the dead pod
-    ask: The dead machine's pod is force-deleted. After how many minutes does the new one run, with the same disk?
+    ask: The dead machine's pod is force-deleted. How long does it take until the new one runs, with the same disk?
     measured: then the new db-0 runs
     within: 45s
     because: |

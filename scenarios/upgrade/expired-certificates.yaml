@@ -68,6 +68,18 @@ questions:
       - '!traffic["users"].up'
     because: Their requests go to the containers on the workers, which do not use the cluster's certificates.
 
+stage:
+  steps:
+    - {step: normal/leases, lesson: true}
+    - {step: event/certificateexpired, lesson: true}
+    - {step: gives-up/controller-manager, lesson: false}
+    - {step: gives-up/scheduler, lesson: false}
+    - {step: normal/heartbeats, lesson: false}
+    - {step: normal/write, lesson: false}
+    - step: normal/traffic
+      lesson: true
+      sentence: The requests of the application's users still succeed.
+
 task: |
   kubectl no longer works: read its error message. Repair the control plane, and make kubectl work on this machine
   again, also in a new shell. Users of ${shop} must not notice.

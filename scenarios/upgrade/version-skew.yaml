@@ -106,3 +106,12 @@ questions:
       - nodes["worker-1"].ready != "True"
       - nodes["worker-1"].ready == "True"
     because: No component compares these versions. The policy says what is supported, but nothing enforces it.
+
+stage:
+  steps:
+    - {step: do/the-upgrade-is-refused-because-of-worker-2, lesson: true}
+    - {step: do/worker-2-gets-a-v1-35-kubelet, lesson: true}
+    - {step: do/now-the-upgrade-succeeds, lesson: true}
+    - {step: event/versionskew, lesson: false}
+    - {step: event/versionskew/2, lesson: false}
+    - {step: do/an-old-kubectl-warns-about-version-skew, lesson: false}

@@ -117,7 +117,7 @@ stage:
     - step: do/all-workers-are-drained
       lesson: true
       sentence: The drain of all workers begins.
-      reason: All three Nodes are marked unschedulable.
+      reason: The control plane already runs v1.36. All three Nodes are marked unschedulable.
     - {step: evicted/web, lesson: true}
     - {step: failing/users, lesson: true}
     - step: do/the-new-pods-are-pending

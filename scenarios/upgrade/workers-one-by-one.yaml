@@ -143,6 +143,7 @@ stage:
     - step: do/worker-1-is-drained
       lesson: true
       sentence: The drain of worker-1 begins.
+      reason: The control plane already runs v1.36. The scheduler puts no new pods on a drained node.
     - {step: replaced/web, lesson: true}
     - step: do/worker-1-is-upgraded
       lesson: true

@@ -408,7 +408,8 @@ func (n *narrator) consequenceOfPowerLoss(machines []string, t float64) string {
 		return "nobody can use the API now: " + n.controlPlaneOutageReason(t)
 	case n.apiOutageReason(t) != "" && n.apiOutageReason(t-secondsBeforeAction) == "":
 		return "kubectl and the workers cannot reach the API now: " + n.apiOutageReason(t)
-	case n.apiOutageReason(t) == "" && n.nodeAt(machines[0], t).Ready == "True":
+	// With graceful shutdown, the kubelet reports NotReady at once.
+	case n.apiOutageReason(t) == "" && n.nodeAt(machines[0], t).Ready == "True" && n.nodeAt(machines[0], t+maxEffectDelaySeconds).Ready != "False":
 		return "the API still says Ready: it knows only what it was last told"
 	}
 	return ""

@@ -313,12 +313,16 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	if outage := n.apiOutageReason(t); outage != "" && hasFailed && unavailableAPIPattern.MatchString(step.Stderr+step.Stdout) {
 		return outage
 	}
+	words := wordsOf(strings.Join(lines, " "))
+	// A listing with Pending pods is usually about them, and not about the pods that they replace.
+	if pending := filter(pods, func(p *film.Pod) bool { return p.API.At(t).Status == "Pending" }); len(pending) > 0 {
+		pods = pending
+	}
 	for _, p := range pods {
-		if text := n.explainPodStatus(p, t); text != "" && !p.IsSystemPod {
+		if text := n.explainPodStatus(p, t); text != "" && !p.IsSystemPod && slices.Contains(words, p.API.At(t).Status) {
 			return text
 		}
 	}
-	words := wordsOf(strings.Join(lines, " "))
 	for _, m := range n.recording.Machines {
 		if slices.Contains(words, m.Name) && slices.Contains(words, "Ready") && m.Node.At(t).Ready == "True" && !n.isMachineOn(m.Name, t) {
 			return "the API is out of date: " + m.Name + " is " + n.downOrFrozen(m.Name, t)

@@ -136,7 +136,8 @@ func (n *narrator) compareResults(shown []*stepDraft) []string {
 		old := n.baselineNarrator.actionOnLine(d.step.Line).step
 		name := "the script"
 		script := slices.Concat(d.step.FailedCommands, old.FailedCommands, []string{d.step.Command})[0]
-		if calls := callsOf(script, ""); len(calls) > 0 {
+		// A command that is held in a variable has no name that the reader would know.
+		if calls := callsOf(script, ""); len(calls) > 0 && !strings.Contains(representativeCommand(calls).name(), "$") {
 			name = representativeCommand(calls).name()
 		}
 		texts = append(texts, fmt.Sprintf("at %s, %s %s; before, it %s", formatClock(d.at), name, describeStepOutcome(d.step),

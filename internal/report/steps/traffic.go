@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/dustin/go-humanize"
 
@@ -37,6 +38,21 @@ func describeProbeRequests(probe *runner.TrafficResult) string {
 		return "API " + probe.APIRequestKind + "s"
 	}
 	return "checks of the probe " + probe.Name
+}
+
+// describeOwnRequests is like describeProbeRequests, but tells the requests apart from those of the run's other probes of the same kind.
+func (n *narrator) describeOwnRequests(probe *runner.TrafficResult) string {
+	requests := describeProbeRequests(probe)
+	namesakes := filter(n.run.Traffic, func(other runner.TrafficResult) bool {
+		return other.Name != probe.Name && describeProbeRequests(&other) == requests
+	})
+	switch {
+	case len(namesakes) == 0:
+		return requests
+	case slices.ContainsFunc(namesakes, func(other runner.TrafficResult) bool { return other.From == probe.From }):
+		return requests + " of the probe " + probe.Name
+	}
+	return requests + " from " + probe.From
 }
 
 // lensOfProbe returns the topic (lens) for the requests of a traffic probe: LensTraffic if they go to a Service, and LensWrite otherwise.
@@ -75,7 +91,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	if outage.Failed == 1 && outage.Sent > 1 && to-from > longestShort && n.gapDuring(probe, outage) == nil {
 		d := n.addFailingRequestsStep(probe, outage, interval{from, from + toSeconds(probe.RequestInterval)})
 		d.importance = importanceMinor
-		d.sentence = inflect(1, "{n} of the %s {fails|fail}", describeProbeRequests(probe))
+		d.sentence = inflect(1, "{n} of the %s {fails|fail}", n.describeOwnRequests(probe))
 		return
 	}
 	// If the probe's machine stops, the recorded outage lasts until the machine is back, although only the requests in flight failed.
@@ -83,10 +99,10 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	if !outage.Ongoing && to-from <= longestShort || onlyInFlight {
 		d := n.addFailingRequestsStep(probe, outage, interval{from, to})
 		d.sentence = fmt.Sprintf("for %s, %s fail", formatDuration(to-from),
-			describeFailedCount(outage.Failed, outage.Sent, describeProbeRequests(probe)))
+			describeFailedCount(outage.Failed, outage.Sent, n.describeOwnRequests(probe)))
 		if outage.Failed < fewFailures {
 			d.importance = importanceMinor
-			d.sentence = inflect(outage.Failed, "{n} of the %s {fails|fail}", describeProbeRequests(probe))
+			d.sentence = inflect(outage.Failed, "{n} of the %s {fails|fail}", n.describeOwnRequests(probe))
 		}
 		return
 	}
@@ -96,14 +112,25 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 			continue
 		}
 		d := n.addFailingRequestsStep(probe, outage, interval{toSeconds(phase.From), toSeconds(phase.To)})
-		d.sentence = fmt.Sprintf("%s of the %s now fail", phase.FailureRate(), describeProbeRequests(probe))
+		d.sentence = fmt.Sprintf("%s of the %s now fail", phase.FailureRate(), n.describeOwnRequests(probe))
 		if phase.State == story.AllRequestsFail {
-			d.sentence = "all " + describeProbeRequests(probe) + " now fail"
+			d.sentence = "all " + n.describeOwnRequests(probe) + " now fail"
+		} else if isBriefOnset(phases, i) { // A lesson has room for few steps, and must not show the onset instead of the total outage.
+			d.importance = importanceMinor
 		}
 	}
 	if !outage.Ongoing {
 		n.addRecovery(probe, outage)
 	}
+}
+
+// isBriefOnset reports whether a phase lasts only a few seconds, and leads to a longer one in which all requests fail.
+func isBriefOnset(phases []story.OutagePhase, i int) bool {
+	if i+1 == len(phases) || phases[i+1].State != story.AllRequestsFail {
+		return false
+	}
+	length := phases[i].To - phases[i].From
+	return length < 5*time.Second && phases[i+1].To-phases[i+1].From > length
 }
 
 // gapDuring returns the first interval during an outage in which the probe sent no requests, or nil.
@@ -158,7 +185,7 @@ func describeFailedCount(failed, sent int, requests string) string {
 func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outage) {
 	end := toSeconds(outage.End())
 	d := n.newTrafficStep("recovered", probe, end)
-	d.sentence = describeProbeRequests(probe) + " succeed again"
+	d.sentence = n.describeOwnRequests(probe) + " succeed again"
 	d.reason = fmt.Sprintf("during this outage of %s, %s failed", formatDuration(end-toSeconds(outage.From)),
 		describeFailedCount(outage.Failed, outage.Sent, "requests"))
 	if gap := n.gapDuring(probe, outage); gap != nil {
@@ -296,6 +323,7 @@ func (n *narrator) explainBalancers() {
 			d.id = "balancer-uses/" + servers[0]
 			d.sentence = balancer + " sends connections to " + machineList(servers) + " again"
 		case e.How == "FailsOpen":
+			d.importance = importanceMajor
 			d.sentence = "no API server is healthy, so " + balancer + " uses all of them"
 		case e.Count == 0:
 			d.sentence = balancer + " has no healthy API server left"
@@ -344,7 +372,11 @@ func (n *narrator) explainBalancers() {
 // has seen the change.
 func (n *narrator) describeBalancer(events []*sim.Event) string {
 	balancers := filter(n.recording.Machines, func(m film.Machine) bool { return slices.Contains(m.Roles, film.RoleBalancer) })
-	if machines := distinct(events, func(e *sim.Event) string { return e.Machine }); len(machines) == 1 && len(balancers) > 1 {
+	machines := distinct(events, func(e *sim.Event) string { return e.Machine })
+	if m := n.machines[machines[0]]; len(balancers) == 0 && m != nil && !slices.Contains(m.Roles, film.RoleControlPlane) {
+		return "the local proxy on " + machineList(machines)
+	}
+	if len(machines) == 1 && len(balancers) > 1 {
 		return "the load balancer on " + machines[0]
 	}
 	return "the load balancer"
