@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
@@ -257,9 +258,13 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 		if skipsLine {
 			continue
 		}
-		// A command that was meant for a lost machine must not run on another. Faults do not depend on where they are typed.
-		if isLineForLostMachine && !hasOnlyFaultCommands(&syntax.File{Stmts: list[i : i+1]}) {
-			fmt.Fprintf(io.Stderr, "ksim: not run, because the connection is closed: %s\n", formatOnOneLine(list[i]))
+		// A command that was meant for a lost machine must not run on another. That ends where the line would have logged out.
+		if isLineForLostMachine && isCallOf(list[i], "exit", "logout") {
+			isLineForLostMachine = false
+			continue
+		}
+		if isLineForLostMachine && !isCallOf(list[i], "fault", "sleep", "wait") { // These do the same on every machine.
+			fmt.Fprintf(io.Stderr, "Not run, because the connection is closed: %s\n", formatOnOneLine(list[i]))
 			continue
 		}
 		nested := s.nestedSession
@@ -274,7 +279,7 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 		} else {
 			s.LastExitStatus = nested.runRemote(p, io, list[i:i+1])
 			s.lostConnection = nested.lostConnection
-			isLineForLostMachine = isLineForLostMachine || nested.lostConnection
+			isLineForLostMachine = isLineForLostMachine || nested.lostConnection && !isCallOf(list[i], "exit", "logout")
 			if nested.closed {
 				s.nestedSession = nil
 				s.finishLogin(p, nested.login, io)
@@ -373,11 +378,11 @@ func (s *Session) Variable(name string) string { return s.Innermost().VarValue(n
 // hasOnlyFaultCommands reports whether a script consists only of fault commands, which do not need the session's machine to be
 // up.
 func hasOnlyFaultCommands(file *syntax.File) bool {
-	for _, stmt := range file.Stmts {
-		call, ok := stmt.Cmd.(*syntax.CallExpr)
-		if !ok || len(call.Args) == 0 || call.Args[0].Lit() != "fault" || len(stmt.Redirs) > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(file.Stmts, func(stmt *syntax.Stmt) bool { return !isCallOf(stmt, "fault") })
+}
+
+// isCallOf reports whether a statement is a simple command without redirections that runs one of the named programs.
+func isCallOf(stmt *syntax.Stmt, names ...string) bool {
+	call, ok := stmt.Cmd.(*syntax.CallExpr)
+	return ok && len(call.Args) > 0 && slices.Contains(names, call.Args[0].Lit()) && len(stmt.Redirs) == 0
 }

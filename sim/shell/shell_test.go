@@ -355,7 +355,7 @@ func TestSSHSessionLastsUntilExit(t *testing.T) {
 	l.datacenter.Machine("cp-1").PowerOff()
 	got = l.runScript(t, session, "hostname; echo meant for cp-1\nhostname")
 	assert.Equal(t, Result{0, "admin\n", "Connection to cp-1 closed by remote host.\n" +
-		"ksim: not run, because the connection is closed: echo meant for cp-1\n"}, got)
+		"Not run, because the connection is closed: echo meant for cp-1\n"}, got)
 	got = l.runScript(t, session, "ssh cp-1; ssh nowhere")
 	assert.Equal(t, Result{255, "", "ssh: connect to host cp-1 port 22: No route to host\n" +
 		"ssh: Could not resolve hostname nowhere: Name or service not known\n"}, got)

@@ -77,10 +77,12 @@ func TestARebootEndsALogin(t *testing.T) {
 	assert.Equal(t, "admin\n", outputOf(s, "hostname"))
 }
 
-func TestFaultsRunAfterALoginIsLost(t *testing.T) {
+func TestWhatDoesNotNeedALostMachineStillRuns(t *testing.T) {
 	s := openSleepingScenario(t, 0)
 	outputOf(s, "ssh cp-1")
-	outputOf(s, "fault crash cp-1; fault start cp-1")
+	output := outputOf(s, "fault crash cp-1; date; sleep 30; fault start cp-1; hostname; exit; hostname")
+	assert.True(t, strings.HasSuffix(output, "connection is closed: hostname\nadmin\n"), output)
+	assert.Greater(t, s.Now(), 30*time.Second)
 	assert.True(t, s.run.Cluster.Machine("cp-1").Up())
 }
 
