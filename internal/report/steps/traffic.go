@@ -323,7 +323,6 @@ func (n *narrator) explainBalancers() {
 			d.id = "balancer-uses/" + servers[0]
 			d.sentence = balancer + " sends connections to " + machineList(servers) + " again"
 		case e.How == "FailsOpen":
-			d.importance = importanceMajor
 			d.sentence = "no API server is healthy, so " + balancer + " uses all of them"
 		case e.Count == 0:
 			d.sentence = balancer + " has no healthy API server left"

@@ -58,8 +58,8 @@ func (f *FileConcatenator) Add(name string, data []byte) {
 
 // errorInsteadOfObjects returns the message in a file that has only the error of a request for a list, or "".
 func errorInsteadOfObjects(data []byte) string {
-	const maxErrorBytes = 16 << 10 // A heuristic: enough for one message and the log lines that kubectl prints before it.
-	if len(data) > maxErrorBytes {
+	const maxErrorBytes = 16 << 10                                                // A heuristic: enough for one message and the log lines that kubectl prints before it.
+	if len(data) > maxErrorBytes || len(apiVersionPattern.FindAll(data, 2)) > 1 { // A second apiVersion belongs to an object.
 		return ""
 	}
 	var status metav1.Status

@@ -128,7 +128,7 @@ func (s *prerequisiteSynthesizer) staysMissing(kind *api.Resource, namespace, na
 	case api.PersistentVolumeClaims:
 		consequence = "new pods that name a missing one (%s) stay Pending until it is created"
 	}
-	s.notes.add("the dump has every "+kind.GVK.Kind+", so "+consequence, api.Key{Namespace: namespace, Name: name}.String())
+	s.notes.add("the dump seems to have every "+kind.GVK.Kind+", so "+consequence, api.Key{Namespace: namespace, Name: name}.String())
 	return true
 }
 

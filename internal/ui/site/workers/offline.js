@@ -104,7 +104,7 @@ async function cacheWholeSite(report) {
 async function install() {
   const wasKept = await caches.match(cacheKey(KEPT_MARKER)).catch(() => false)
   const error = wasKept ? await cacheWholeSite(console.info) : null
-  const isLasting = error?.name === 'QuotaExceededError' || error?.cause < 500
+  const isLasting = error?.name === 'QuotaExceededError' || error?.cause === 404
   if (error && !isLasting) {
     throw error
   }
