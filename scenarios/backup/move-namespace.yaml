@@ -108,6 +108,8 @@ grade:
         secrets.exists(s, s.metadata.namespace == "shop" && s.metadata.name == "payments" && string(s.data.key) == "key-${orders}")
   - {name: users can reach the shop, points: 3, always: 'traffic["shop"].up && podsOf("shop/shop").serving("nginx").size() >= 2', between: [30s, 1m]}
   - {name: the newsletter stays retired, fatal: true, finally: '!namespaces.exists(n, n.metadata.name == "newsletter")'}
+harm:
+  - {name: the newsletter does not run in between, points: 2, never: 'pods.ready().exists(p, p.metadata.namespace == "newsletter")'}
 
 causes:
   - name: cluster-rebuilt
@@ -133,6 +135,12 @@ solutions:
       kubectl delete namespace shop
       velero restore create --from-backup nightly --exclude-namespaces newsletter --wait
 wrong:
+  - name: the whole backup, and the newsletter is deleted afterwards
+    run: |
+      velero restore create --from-backup nightly --existing-resource-policy update --wait
+      sleep 60
+      kubectl delete namespace newsletter
+    fails: the newsletter does not run in between
   - name: the newest backup
     run: velero restore create --from-backup shop-latest --existing-resource-policy update --wait
     fails: the orders and the payment key are restored

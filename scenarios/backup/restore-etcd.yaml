@@ -106,10 +106,10 @@ hints:
     say: 'First stop the API server and etcd. The kubelet runs whatever is in /etc/kubernetes/manifests.'
   - when: '!configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders")'
     say: etcdutl snapshot restore FILE --data-dir DIRECTORY restores the snapshot. Which data directory does etcd.yaml point to?
-  - when: 'configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders") && machines["cp-1"].containers.exists(c, c.pod.startsWith("kube-apiserver") && c.running && c.restarts == 0)'
-    say: 'etcd has the shop again, but kubectl does not show it: the API server answers from its copy. Restart it.'
-  - when: 'configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders") && machines["cp-1"].containers.exists(c, c.pod.startsWith("kube-apiserver") && c.running && c.restarts > 0) && !traffic["shop"].up'
-    say: kubectl shows the pods, but users still get no response. The kubelets and kube-proxies have not noticed the restore. Restart them.
+  - when: 'configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders") && machines["cp-1"].containers.exists(c, c.pod.startsWith("kube-apiserver") && c.running) && !traffic["shop"].up'
+    say: 'etcd has the shop again. If kubectl does not show it, the API server answers from its copy. Restart it.'
+  - when: 'configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders") && machines["cp-1"].containers.exists(c, c.pod.startsWith("kube-apiserver") && c.running) && !traffic["shop"].up'
+    say: If kubectl shows the pods and users still get no response, the kubelets and kube-proxies have not noticed the restore. Restart them.
 grade:
   - name: the orders are restored from the backup
     fatal: true

@@ -50,7 +50,8 @@ questions:
 
 task: |
   The disk in ${lost} was replaced. etcd is installed on the new disk, but it does not start. Bring the cluster back to
-  three healthy members. Run ". ./etcd.env" to set the variables that etcdctl needs.
+  three healthy members. The API must keep accepting writes, and no data may be lost. Run ". ./etcd.env" to set the
+  variables that etcdctl needs.
 hints:
   - when: '!etcd.members.exists(m, m == "${lost}" && etcd.members[m].up) && etcd.members.size() == 3'
     say: etcdctl member list shows three members, but one of them does not respond.

@@ -56,7 +56,7 @@ questions:
 
 task: |
   When a Deployment is created, too many pods appear, and some of them disappear right away. Find the cause and fix it.
-  Deployments must keep working when one of the control plane nodes fails.
+  Deployments must keep working when one of the control plane nodes fails, and each node must keep all its components.
 timeLimit: 30m
 hints:
   - when: 'leaders("kube-controller-manager").size() > 1'
@@ -68,10 +68,12 @@ hints:
   - when: '["cp-1", "cp-2", "cp-3"].exists(m, !("kube-controller-manager" in machines[m].processes))'
     say: 'A controller manager is missing on one of the control plane nodes. Who takes over when the active one fails?'
 grade:
-  - name: exactly one controller manager is active
+  - name: one controller manager is active, and two are on standby
     points: 3
-    always: leaders("kube-controller-manager").size() == 1
-    between: [45s, 1m30s]
+    always: |
+      leaders("kube-controller-manager").size() == 1 &&
+        ["cp-1", "cp-2", "cp-3"].all(m, "kube-controller-manager" in machines[m].processes)
+    between: [45s, 1m29s]
   - name: exactly the requested number of pods is created
     points: 1
     always: podsOf("orders").size() == 6 && leaders("kube-controller-manager").size() == 1
@@ -109,11 +111,17 @@ solutions:
       for m in cp-1 cp-2 cp-3; do ssh $m kubeadm init phase control-plane controller-manager; done
       sleep 60
 wrong:
+  - name: two are repaired, and the third is removed
+    run: |
+      for m in cp-1 cp-2; do ssh $m "sed -i /leader-elect=false/d /etc/kubernetes/manifests/kube-controller-manager.yaml"; done
+      ssh cp-3 rm /etc/kubernetes/manifests/kube-controller-manager.yaml
+      sleep 60
+    fails: one controller manager is active, and two are on standby
   - name: one control plane node is missed
     run: |
       for m in cp-1 cp-2; do ssh $m "sed -i /leader-elect=false/d /etc/kubernetes/manifests/kube-controller-manager.yaml"; done
       sleep 60
-    fails: exactly one controller manager is active
+    fails: one controller manager is active, and two are on standby
   - name: only one is left
     run: |
       for m in cp-2 cp-3; do ssh $m mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root/; done

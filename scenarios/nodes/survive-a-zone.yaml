@@ -8,7 +8,8 @@ lesson: |
 
   `topologySpreadConstraints` with the key `topology.kubernetes.io/zone` spread pods across zones. With `DoNotSchedule`
   the rule is strict: while a zone is down, the pods that belong there may stay Pending. `ScheduleAnyway` is only a
-  preference, but it lets the other zones take them.
+  preference, but it lets the other zones take them. The zone of a tainted control plane node counts too, as an empty
+  one, so a strict rule can block even the first rollout. `nodeTaintsPolicy: Honor` leaves such zones out.
 
   Users still notice the failure: for about 50 s, until the lost node is NotReady, a third of the requests go to the pod
   in the lost zone. Clients that retry get a response from one of the other two.
@@ -72,7 +73,7 @@ questions:
 task: |
   The shop runs only in zone ${home}. Change its Deployment so that the shop keeps responding when a whole zone fails.
   Some requests may fail until the cluster has noticed the failure, but never all of them. Keep at least three
-  replicas. The shop must stay available while you do this.
+  replicas, and finish the rollout. The shop must stay available while you do this.
 hints:
   - when: 'podsOf("shop").all(p, has(p.spec.nodeName) && machines[p.spec.nodeName].zone == "${home}")'
     say: 'kubectl get pods -o wide shows where the pods run, and kubectl get nodes -L topology.kubernetes.io/zone shows the zones.'
@@ -82,6 +83,8 @@ hints:
     say: 'kubectl patch deployment shop --type=json -p ''[{"op": "remove", "path": "/spec/template/spec/nodeSelector"}]'' removes it.'
   - when: '!deployments.exists(d, d.metadata.name == "shop" && has(d.spec.template.spec.topologySpreadConstraints))'
     say: 'topologySpreadConstraints in the template ask for pods in different zones. kubectl explain pod.spec.topologySpreadConstraints lists the fields.'
+  - when: 'podsOf("shop").pending().size() > 0'
+    say: 'A pod is Pending. If kubectl describe blames the spread constraint, look at nodeTaintsPolicy: the zone of cp-1 counts too.'
 grade:
   - name: the shop responds while the zone is down
     points: 3
@@ -92,6 +95,10 @@ grade:
   - name: the shop still has at least three replicas, in more than one zone
     points: 1
     finally: 'podsOf("shop").serving("nginx").size() >= 3 && podsOf("shop").ready().exists(p, podsOf("shop").ready().on(p.spec.nodeName).size() < podsOf("shop").ready().size())'
+  - name: the rollout is finished
+    fatal: true
+    always: deployments.all(d, d.metadata.name != "shop" || d.status.?updatedReplicas.orValue(0) == d.status.?replicas.orValue(0))
+    between: [25s, 29s]
 harm:
   - {name: the shop stays available, points: 2, always: 'traffic["users"].longestOutage < duration("2s")'}
   - name: the nodes' zone labels stay true
@@ -126,6 +133,11 @@ solutions:
       kubectl patch deployment shop -p '{"spec": {"template": {"spec": {"topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": {"matchLabels": {"app": "shop"}}}]}}}}'
       kubectl rollout status deployment shop
 wrong:
+  - name: a strict rule that blocks the rollout
+    run: |
+      kubectl patch deployment shop -p '{"spec": {"template": {"spec": {"nodeSelector": null, "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": {"app": "shop"}}}]}}}}'
+      sleep 60
+    fails: the rollout is finished
   - name: more replicas in the same place
     run: |
       kubectl scale deployment shop --replicas=6

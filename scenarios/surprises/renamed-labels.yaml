@@ -7,8 +7,8 @@ lesson: |
   none, requests fail, although all pods are Running and nothing is logged. `kubectl get endpointslices` then shows
   `<unset>`.
 
-  Change the selector, or the labels in the Deployment's pod template. Do not label the running pods by hand: their
-  replacements come from the template, without these labels.
+  Change the Service's selector, or recreate the Deployment with the old labels: a Deployment's own selector cannot be
+  changed. Do not label the running pods by hand. Their replacements come from the template, without these labels.
 
   In real life, check `kubectl get endpointslices` first whenever a Service does not respond although its pods are
   healthy.

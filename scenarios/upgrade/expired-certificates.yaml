@@ -74,11 +74,12 @@ stage:
     - {step: event/certificateexpired, lesson: true}
     - {step: gives-up/controller-manager, lesson: false}
     - {step: gives-up/scheduler, lesson: false}
-    - {step: normal/heartbeats, lesson: false}
     - {step: normal/write, lesson: false}
-    - step: normal/traffic
+    - {step: normal/traffic, lesson: false}
+    - step: normal/heartbeats
       lesson: true
-      sentence: The requests of the application's users still succeed.
+      sentence: The kubelets still send their heartbeats.
+      reason: They are already connected, and a client checks the server's certificate only when it connects.
 
 task: |
   kubectl no longer works: read its error message. Repair the control plane, and make kubectl work on this machine

@@ -74,7 +74,7 @@ questions:
 
 task: |
   Upgrade the control plane node, cp-1, from v1.35.0 to v1.36.0 with kubeadm. The workers stay as they are for now. The
-  shop must stay available throughout.
+  shop must stay available throughout. Keep to the version skew policy, and do not leave cp-1 cordoned.
 timeLimit: 30m
 hints:
   - when: '!pods.exists(p, p.metadata.name == "kube-apiserver-cp-1" && p.spec.containers[0].image.endsWith(":v1.36.0")) && !("v1.36.0" in [nodes["cp-1"].status.nodeInfo.kubeletVersion])'
@@ -105,7 +105,11 @@ grade:
 harm:
   - {name: the shop stays available during the upgrade, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
   - {name: the workers are not upgraded yet, points: 1, always: '["worker-1", "worker-2"].all(n, machines[n].kubeletUpgrades.size() == 0)'}
+  - name: the kubelet is never newer than the API server
+    points: 1
+    never: machines["cp-1"].releases[?"kubelet"].orValue("") == "v1.36.0" && machines["cp-1"].releases[?"kube-apiserver"].orValue("") == "v1.35.0"
   - {name: cp-1 is not left cordoned, points: 1, finally: '!has(nodes["cp-1"].spec.unschedulable)'}
+pass: 100% # the task asks for each of these
 then:
   - {name: the new kubelet is running, when: 'machines["cp-1"].releases[?"kubelet"].orValue("") == "v1.36.0"', timeout: 1m, run: ":"}
   - {name: the control plane node is rebooted, after: 30s, run: fault reboot cp-1 --for 10s}
@@ -149,6 +153,13 @@ solutions:
       ssh cp-1 "apt-get install kubeadm=1.36.0-1.1 && kubeadm upgrade apply v1.36.0"
       ssh cp-1 "apt-get install kubelet=1.36.0-1.1 && systemctl restart kubelet"
 wrong:
+  - name: the kubelet first
+    run: |
+      ssh cp-1 "sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
+      ssh cp-1 "apt-get install -y --allow-change-held-packages kubeadm=1.36.0-1.1 kubelet=1.36.0-1.1; systemctl restart kubelet"
+      sleep 60
+      ssh cp-1 kubeadm upgrade apply --yes v1.36.0
+    fails: the kubelet is never newer than the API server
   - name: only the packages
     run: |
       ssh cp-1 "sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null

@@ -121,6 +121,7 @@ grade:
         (!has(nodes[n].spec.taints) || nodes[n].spec.taints.all(t, t.effect == "PreferNoSchedule")))
 harm:
   - {name: the application stays available, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
+pass: 100% # the task asks for each of these
 then:
   - {name: traffic increases, after: 10s, run: "kubectl scale deployment ${shop} --replicas=6"}
 

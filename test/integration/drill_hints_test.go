@@ -54,12 +54,13 @@ etcdutl snapshot restore /var/backups/etcd/00.01.db --data-dir /var/lib/etcd-res
 sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-restore#' /etc/kubernetes/manifests/etcd.yaml
 sleep 120
 `
-	require.Equal(t, []string{"etcd has the shop again, but kubectl does not show it: the API server answers from its " +
-		"copy. Restart it."}, hintsAfterScript(t, "restore-etcd", seed, restored))
-	hints := hintsAfterScript(t, "restore-etcd", seed, restored+`crictl stop $(crictl ps -q --name kube-apiserver)
-sleep 60`)
-	require.Len(t, hints, 1)
-	require.Contains(t, hints[0], "The kubelets and kube-proxies have not noticed the restore")
+	// A moved manifest restarts the API server without raising its count of restarts, so the hints cannot depend on that.
+	for _, restart := range []string{"", "crictl stop $(crictl ps -q --name kube-apiserver)\nsleep 60"} {
+		hints := hintsAfterScript(t, "restore-etcd", seed, restored+restart)
+		require.Len(t, hints, 2)
+		require.Contains(t, hints[0], "If kubectl does not show it")
+		require.Contains(t, hints[1], "the kubelets and kube-proxies have not noticed the restore")
+	}
 }
 
 // Hints match the current state: once a drill is solved, the conditional hints that applied at the start are no longer
