@@ -58,12 +58,15 @@ func (f *FileConcatenator) Add(name string, data []byte) {
 
 // errorInsteadOfObjects returns the message in a file that has only the error of a request for a list, or "".
 func errorInsteadOfObjects(data []byte) string {
-	const maxErrorBytes = 16 << 10                                                // A heuristic: enough for one message and the log lines that kubectl prints before it.
-	if len(data) > maxErrorBytes || len(apiVersionPattern.FindAll(data, 2)) > 1 { // A second apiVersion belongs to an object.
+	// A heuristic: enough for one message and the log lines that kubectl prints before it.
+	const maxErrorBytes = 16 << 10
+	// A Status has one apiVersion, so a second one belongs to an object.
+	if len(data) > maxErrorBytes || len(apiVersionPattern.FindAll(data, 2)) > 1 {
 		return ""
 	}
 	var status metav1.Status
-	if bytes.Contains(data, []byte(metav1.StatusFailure)) && yaml.Unmarshal(data, &status) == nil && status.Kind == "Status" && status.Status == metav1.StatusFailure {
+	isStatus := bytes.Contains(data, []byte(metav1.StatusFailure)) && yaml.Unmarshal(data, &status) == nil && status.Kind == "Status"
+	if isStatus && status.Status == metav1.StatusFailure {
 		if status.Reason == metav1.StatusReasonNotFound {
 			return ""
 		}
