@@ -64,7 +64,7 @@ func TestCtrlCGivesTheFinishedPartOfAStudy(t *testing.T) {
 	} {
 		t.Run(c.command, func(t *testing.T) {
 			if c.onlyThorough {
-				thorough.SkipUnlessFullSuite(t)
+				thorough.SkipUnlessAll(t)
 			}
 			enterStudyFolder(t)
 			whole, polls := runUntilPoll(c.command, math.MaxInt)

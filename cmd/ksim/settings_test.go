@@ -29,7 +29,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			if !slices.Contains(always, name) {
 				thorough.SkipUnlessSampled(25, t)
-				thorough.SkipInCIUnlessSampled(3, t)
+				thorough.SkipInCIUnlessSampled(8, t)
 			}
 			t.Parallel()
 			original, unchanged, err := runWithSettings(name)

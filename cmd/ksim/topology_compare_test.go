@@ -52,7 +52,7 @@ var conclusionEvidenceChecks = []struct {
 
 // Every conclusion of a comparison is supported by the runs that it cites, and a policy violation sets the exit status.
 func TestConclusionsHoldInCitedRuns(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipUnlessAll(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("small.yaml", []byte("cluster: {topology: single, workers: 2}\n"+
 		"policy: {write: {minutesPerYear: 10, recovery: 5m}, app: {minutesPerYear: 1000, recovery: 3h}}\n"), 0o644))
@@ -160,7 +160,7 @@ func TestPlannedMaintenanceAloneCanViolatePolicy(t *testing.T) {
 
 // No design recovers by itself from the loss of all its control plane nodes, so a limit on recovery must not count that.
 func TestARecoveryPolicyIsAboutOnePart(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipUnlessAll(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("three.yaml", []byte("cluster: {topology: all-in-one-3}\npolicy: {write: {recovery: 5m}}\n"), 0o644))
 	runKsim(t, cli.ExitOK, "topology", "compare", "three.yaml", "--failures", "1", "--budget", "0s")

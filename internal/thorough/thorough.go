@@ -2,8 +2,8 @@
 //
 //   - If it is unset, `go test ./...` skips slow tests and samples large families of similar cases.
 //   - KSIM_TESTS=all runs everything, which can take an hour on two cores.
-//   - KSIM_TESTS=ci is like all, but samples the largest families, and skips the command scripts that the default suite runs in full.
-//     CI runs it in addition to the default suite.
+//   - KSIM_TESTS=ci is like all, but samples the largest families, and skips the slowest tests and the command scripts that the
+//     default suite runs in full. CI runs it in addition to the default suite.
 //
 // Start reading at SkipUnlessFullSuite.
 package thorough
@@ -44,10 +44,10 @@ func SkipUnlessFullSuite(t *testing.T) {
 	}
 }
 
-// SkipInCI skips a test if KSIM_TESTS is ci. It is for tests that take many minutes.
-func SkipInCI(t *testing.T) {
+// SkipUnlessAll skips a test unless KSIM_TESTS is all. It is for tests that are too slow for every push, which is about a minute.
+func SkipUnlessAll(t *testing.T) {
 	t.Helper()
-	if IsCISuite() {
+	if selectedSuite() != "all" {
 		t.Skip("only with KSIM_TESTS=all")
 	}
 }
@@ -66,8 +66,8 @@ func SkipUnlessSampled(n uint32, t *testing.T) {
 // other suites.
 func SkipInCIUnlessSampled(n uint32, t *testing.T) {
 	t.Helper()
-	if !isSampled(n, t) {
-		SkipInCI(t)
+	if IsCISuite() && !isSampled(n, t) {
+		t.Skip("only with KSIM_TESTS=all")
 	}
 }
 

@@ -40,7 +40,7 @@ func assertJudgeNotices(t *testing.T, source string, at time.Duration, truth, li
 }
 
 func TestJudgeRejectsFalsifiedScreensOfLibraryScenarios(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipUnlessAll(t)
 	for _, c := range []struct{ scenario, at, truth, lie string }{
 		{"antiaffinity-deadlock", "0:58", "shop exceeds", "web exceeds"},
 		{"restore-etcd", "2:34", "with the namespace shop", "with the namespace default"},

@@ -296,8 +296,7 @@ func TestEachKindOfPageIsAccessibleInLightAndDark(t *testing.T) {
 // TestEveryPage opens each page of the whole site and of an exam's. None may have an error, contact another host, or
 // violate a rule of axe-core.
 func TestEveryPage(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
-	thorough.SkipInCI(t)
+	thorough.SkipUnlessAll(t)
 	engine, err := sharedTestEngine()
 	require.NoError(t, err)
 	files, err := (&SiteOptions{builtEngine: engine}).build(quietExecutor(), scenario.Builtins())

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/browsertest"
+	"ksim/internal/thorough"
 	"ksim/internal/ui/cli"
 )
 
@@ -41,6 +42,7 @@ func TestAnIncidentIsALinkThatTheCommandLineAccepts(t *testing.T) {
 }
 
 func TestTheMockExamKeepsItsClockAndEndsWithIt(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	page := openTerminalPage(t, sharedDrillSite, "mock-exam/")
 	moveClock := func(minutes int) {
 		page.Evaluate(fmt.Sprintf(`updateAttempt(attempt => attempt.began -= %d * 60000)`, minutes), nil)
@@ -73,6 +75,7 @@ func TestTheMockExamKeepsItsClockAndEndsWithIt(t *testing.T) {
 }
 
 func TestTheMockExamKeepsWhatIsSavedInTheEditor(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	page := openTerminalPage(t, sharedDrillSite, "mock-exam/")
 	page.Evaluate(`randomSeed = () => 7`, nil)
 	page.Click("#begin")
