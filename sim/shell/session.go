@@ -237,6 +237,63 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 	return run.done
 }
 
+// lostLogins tracks the logins that were lost during one line of input. The commands that were meant for them must not run on another
+// machine.
+type lostLogins struct {
+	count int // how many of them the line has not yet logged out of
+	// mayHaveLoggedInAgain is set if a skipped command might have opened another login. It is then unknown to which login an exit belongs.
+	mayHaveLoggedInAgain bool
+}
+
+// skip reports whether a statement belongs to a lost login, and tells the user that it is not run.
+func (l *lostLogins) skip(stmt *syntax.Stmt, io program.Streams) bool {
+	if l.count == 0 || isSameOnEveryMachine(stmt) {
+		return false
+	}
+	if !isCallOf(stmt, "exit", "logout") {
+		fmt.Fprintf(io.Stderr, "Not run, because the connection is closed: %s\n", formatOnOneLine(stmt))
+	}
+	l.noteLoginOrLogout(stmt)
+	return true
+}
+
+// noteLoginOrLogout records what a statement that could not run would have done to the number of logins.
+func (l *lostLogins) noteLoginOrLogout(stmt *syntax.Stmt) {
+	if isCallOf(stmt, "exit", "logout") && !l.mayHaveLoggedInAgain {
+		l.count = max(l.count-1, 0)
+	}
+	for node := range syntax.Preorder(stmt) {
+		if call, ok := node.(*syntax.CallExpr); ok && mayLogIn(call) {
+			l.mayHaveLoggedInAgain = true
+		}
+	}
+}
+
+// mayLogIn reports whether a command may open a shell that reads the following commands.
+func mayLogIn(call *syntax.CallExpr) bool {
+	hasArg := func(names ...string) bool {
+		return slices.ContainsFunc(call.Args, func(w *syntax.Word) bool { return slices.Contains(names, w.Lit()) })
+	}
+	return hasArg("ssh", "su", "bash", "sh", "-it", "-ti") || hasArg("sudo") && hasArg("-i", "-s", "--login", "--shell")
+}
+
+// isSameOnEveryMachine reports whether a statement only injects faults and waits.
+func isSameOnEveryMachine(stmt *syntax.Stmt) bool {
+	if list, ok := stmt.Cmd.(*syntax.BinaryCmd); ok && (list.Op == syntax.AndStmt || list.Op == syntax.OrStmt) {
+		return isSameOnEveryMachine(list.X) && isSameOnEveryMachine(list.Y)
+	}
+	return isCallOf(stmt, "fault", "sleep", "wait")
+}
+
+// countLogins returns how many sessions are nested in this one.
+func (s *Session) countLogins() int {
+	count := 0
+	for nested := s.nestedSession; nested != nil; nested = nested.nestedSession {
+		count++
+	}
+	return count
+}
+
 // runStatements runs each statement in this shell, or in the nested session if one is open.
 func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	s.Exited = false
@@ -244,7 +301,8 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 	s.lostConnection = false
 	cause := p.Kernel().Cause()
 	s.readStartupFiles(p, io)
-	skipsLine, isLineForLostMachine := false, false
+	skipsLine := false
+	var lost lostLogins
 	for i := 0; i < len(list) && !s.Exited; i++ {
 		p.SetCause(cause)
 		stderrBefore := 0
@@ -253,18 +311,9 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 			stderrBefore = s.runningScript.stderr.text.Len()
 		}
 		if i > 0 && list[i].Pos().Line() != list[i-1].End().Line() {
-			skipsLine, isLineForLostMachine = false, false
+			skipsLine, lost = false, lostLogins{}
 		}
-		if skipsLine {
-			continue
-		}
-		// A command that was meant for a lost machine must not run on another. That ends where the line would have logged out.
-		if isLineForLostMachine && isCallOf(list[i], "exit", "logout") {
-			isLineForLostMachine = false
-			continue
-		}
-		if isLineForLostMachine && !isCallOf(list[i], "fault", "sleep", "wait") { // These do the same on every machine.
-			fmt.Fprintf(io.Stderr, "Not run, because the connection is closed: %s\n", formatOnOneLine(list[i]))
+		if skipsLine || lost.skip(list[i], io) {
 			continue
 		}
 		nested := s.nestedSession
@@ -277,12 +326,16 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 				s.startNestedSession(p, io)
 			}
 		} else {
+			loginsBefore := s.countLogins()
 			s.LastExitStatus = nested.runRemote(p, io, list[i:i+1])
 			s.lostConnection = nested.lostConnection
-			isLineForLostMachine = isLineForLostMachine || nested.lostConnection && !isCallOf(list[i], "exit", "logout")
 			if nested.closed {
 				s.nestedSession = nil
 				s.finishLogin(p, nested.login, io)
+			}
+			if nested.lostConnection {
+				lost.count += loginsBefore - s.countLogins()
+				lost.noteLoginOrLogout(list[i])
 			}
 		}
 		if s.LastExitStatus != 0 && s.runningScript != nil {

@@ -77,6 +77,19 @@ func TestARebootEndsALogin(t *testing.T) {
 	assert.Equal(t, "admin\n", outputOf(s, "hostname"))
 }
 
+func TestALineResumesOnlyAfterItHasLeftEveryLostLogin(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	outputOf(s, "ssh cp-1")
+	outputOf(s, "sudo -i")
+	output := outputOf(s, "fault crash cp-1; date; exit; hostname; exit; hostname; sleep 1 && fault start cp-1; sleep 60")
+	assert.Contains(t, output, "connection is closed: hostname\nadmin\n")
+
+	outputOf(s, "ssh cp-1")
+	output = outputOf(s, "fault crash cp-1; date; sudo -i; exit; hostname; sleep 1 && fault start cp-1")
+	assert.Contains(t, output, "connection is closed: hostname\n")
+	assert.True(t, s.run.Cluster.Machine("cp-1").Up())
+}
+
 func TestWhatDoesNotNeedALostMachineStillRuns(t *testing.T) {
 	s := openSleepingScenario(t, 0)
 	outputOf(s, "ssh cp-1")
