@@ -26,8 +26,8 @@ hints:
   - The backup's pods fail, and their logs only show a timeout. What does etcd log at the same time?
   - etcd rejects the client's certificate. Take it out of the Secret etcd-backup, and look at it with openssl x509.
   - >-
-    Put a valid client certificate from etcd's CA, and its key, into the Secret etcd-backup. The CA is in
-    /etc/kubernetes/pki/etcd.
+    Put a valid client certificate from etcd's CA, and its key, into the Secret etcd-backup. The CA's certificate and key
+    are in /etc/kubernetes/pki/etcd on admin.
 repair: |
   pki=/etc/kubernetes/pki/etcd
   openssl req -new -newkey rsa:2048 -nodes -keyout tls.key -subj /CN=etcd-backup -out tls.csr

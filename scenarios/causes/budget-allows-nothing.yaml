@@ -14,7 +14,9 @@ evidence:
   - {run: 'kubectl drain ${worker} --ignore-daemonsets --dry-run=server --timeout=5s', shows: disruption budget}
   - {run: 'kubectl get pdb,deployment -n ${namespace}', shows: "${replicas} +N/A +0 "}
 hints:
-  - Try the drain yourself, with --ignore-daemonsets and a --timeout, or with --dry-run=server. Which pod stays, and why?
+  - >-
+    Try the drain yourself, with --ignore-daemonsets --dry-run=server --timeout=10s. Which pod cannot be evicted, and why?
+    Without --dry-run, the node stays cordoned until you uncordon it.
   - kubectl get pdb -n ${namespace} shows how many disruptions are allowed. Compare the budget with the number of replicas.
   - Lower minAvailable, or replace it with maxUnavailable 1, or run one more replica.
 repair: |

@@ -20,7 +20,9 @@ evidence:
   - {run: 'kubectl describe pdb ${app} -n ${namespace}', shows: "Allowed disruptions: +0"}
   - {run: 'kubectl get pods -n ${namespace} -l app=${app}', shows: canary.* 0/1}
 hints:
-  - Try the drain yourself, with --ignore-daemonsets and a --timeout, or with --dry-run=server. Which pod stays, and why?
+  - >-
+    Try the drain yourself, with --ignore-daemonsets --dry-run=server --timeout=10s. Which pod cannot be evicted, and why?
+    Without --dry-run, the node stays cordoned until you uncordon it.
   - The budget lets one pod be unavailable, and yet allows no disruption. List the pods that its selector matches.
   - The pod of the Deployment ${app}-canary is never ready. Delete that Deployment, or create the ConfigMap that it needs.
 repair: |

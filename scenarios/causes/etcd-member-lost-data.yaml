@@ -17,8 +17,9 @@ hints:
   - etcd runs as a systemd service on machines of its own. Which member is down, and what does its journal say?
   - The member on ${etcd} has lost its data, so it cannot come back under its old ID. Remove it, and add a new one.
   - >-
-    Run etcdctl member remove, then etcdctl member add ${etcd} --peer-urls=https://${etcd}:2380. Start it with an empty data
-    directory and with --initial-cluster-state=existing in /etc/systemd/system/etcd.service.
+    Run etcdctl member remove, then etcdctl member add ${etcd} --peer-urls=https://${etcd}:2380. On ${etcd}, stop etcd,
+    empty its data directory, and set --initial-cluster-state=existing in /etc/systemd/system/etcd.service. Then run
+    systemctl daemon-reload, and start etcd.
 repair: |
   export ETCDCTL_ENDPOINTS=https://${otherEtcd}:2379 ETCDCTL_CACERT=/etc/etcd/ca.crt
   export ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key
@@ -29,7 +30,7 @@ repair: |
   ssh ${etcd} "systemctl daemon-reload; systemctl start etcd"
 explanation: |
   A member without data tries to found the cluster again, and the others reply that it has already been bootstrapped. It
-  no longer knows which writes it acknowledged, so it must join as a new member. Remove the old one first: adding a fourth
-  member would raise the quorum to three while only two are up.
+  no longer knows which writes it acknowledged, so it must join as a new member. Remove the old one first. A fourth
+  member would raise the quorum to three while only two are up, so etcd refuses to add one, and answers "unhealthy cluster".
 wrong:
   - {name: only restarted, run: 'ssh ${etcd} systemctl restart etcd'}

@@ -27,8 +27,8 @@ evidence:
 hints:
   - Try to create a ConfigMap, and read the error. Which component does it come from?
   - >-
-    Run etcdctl endpoint status -w table and etcdctl alarm list; the certificates are in /etc/kubernetes/pki/etcd. Deleted
-    objects stay in the database as old revisions.
+    On admin, run etcdctl endpoint status -w table and etcdctl alarm list, with --endpoints=https://${etcd}:2379 and the
+    certificates in /etc/kubernetes/pki/etcd. Deleted objects stay in the database as old revisions.
   - Run etcdctl compact with the current revision, then etcdctl defrag --cluster, and then etcdctl alarm disarm.
 repair: |
   export ETCDCTL_ENDPOINTS=https://${etcd}:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt

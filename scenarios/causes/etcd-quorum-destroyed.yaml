@@ -22,9 +22,10 @@ hints:
     Two members have lost their data, and without a quorum you cannot remove them. Only ${otherEtcd} has the data. Copy its
     /var/lib/etcd before you try anything.
   - >-
-    Stop all members. On each, restore a copy of member/snap/db from ${otherEtcd} with etcdutl snapshot restore
-    --skip-hash-check, and with the --name and the --initial-* flags of its unit. Or start ${otherEtcd} once with
-    --force-new-cluster, and add the others.
+    Stop all members, and copy member/snap/db from ${otherEtcd} to each. On each, move /var/lib/etcd away, and run etcdutl
+    snapshot restore with --data-dir /var/lib/etcd --skip-hash-check --bump-revision 1000000000 --mark-compacted, and with the
+    --name, --initial-cluster and --initial-advertise-peer-urls of its unit. Then start all three. Or start ${otherEtcd} once
+    with --force-new-cluster, and add the others.
 repair: |
   for machine in ${etcds}; do ssh $machine systemctl stop etcd; done
   scp ${otherEtcd}:/var/lib/etcd/member/snap/db survivor.db

@@ -29,7 +29,8 @@ hints:
   - The kubelet on ${worker} needs a new client certificate, and cannot request one without a valid one. Which machine has the CA's key?
   - >-
     On ${controlPlane}, kubeadm kubeconfig user --org system:nodes --client-name system:node:${worker} prints a kubeconfig. Install it as
-    /etc/kubernetes/kubelet.conf on ${worker}, with the server address of the old one, and restart the kubelet.
+    /etc/kubernetes/kubelet.conf on ${worker}, with the server address of the old one. Delete /var/lib/kubelet/pki/kubelet-client*,
+    and restart the kubelet.
 repair: |
   ssh ${controlPlane} "kubectl get configmap kubeadm-config -n kube-system -o jsonpath='{.data.ClusterConfiguration}' > cluster.yaml"
   ssh ${controlPlane} kubeadm kubeconfig user --config cluster.yaml --org system:nodes --client-name system:node:${worker} > kubelet.conf
@@ -41,6 +42,10 @@ explanation: |
   chance, for example because the machine was off, it falls back on `bootstrap-kubelet.conf`, which kubeadm deleted after the join.
   `kubeadm certs renew` does not cover kubelets. Issue a new kubeconfig on a control plane node, or reset the node and join it again.
   A copy of `admin.conf` is no substitute: whoever breaks into the worker would own the cluster.
+
+  On a real cluster, one step remains. The new kubeconfig contains a certificate that rotation does not update. Once the node is Ready,
+  replace `client-certificate-data` and `client-key-data` in it with `client-certificate` and `client-key`, both set to
+  `/var/lib/kubelet/pki/kubelet-client-current.pem`, and restart the kubelet. Otherwise the failure can return in a year.
 wrong:
   - {name: the control plane's certificates are renewed, run: 'ssh ${controlPlane} kubeadm certs renew all'}
   - name: the kubelet gets the administrator's kubeconfig

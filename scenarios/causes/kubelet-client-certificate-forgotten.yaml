@@ -26,7 +26,9 @@ evidence:
   - {run: 'ssh ${controlPlane} kubeadm certs check-expiration', shows: apiserver-kubelet-client.*<invalid>}
 hints:
   - Your own credentials are fine, or kubectl get would fail too. Who else has to log in somewhere when you ask for a log?
-  - A kubelet's journal says why it refuses the API server. Then check the certificates on the control plane nodes.
+  - >-
+    Ask for a pod's log, and then read the kubelet's journal on that pod's node. It says why the kubelet refuses the API server.
+    Then check the certificates on the control plane nodes.
   - On each control plane node, run kubeadm certs renew apiserver-kubelet-client, and restart the API server.
 repair: |
   for node in ${controlPlanes}; do

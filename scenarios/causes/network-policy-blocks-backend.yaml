@@ -26,7 +26,9 @@ evidence:
 hints:
   - The logs of ${app} show that connections to the backend time out, although its pods are ready.
   - A timeout suggests that packets are dropped. Look at the NetworkPolicies in ${namespace}.
-  - The policy ${backend}-ingress admits ${key}=${app}, but the pods are labelled app=${app}. Correct its podSelector.
+  - >-
+    The policy ${backend}-ingress admits ${key}=${app}, but the pods are labelled app=${app}. Correct the podSelector under
+    ingress.from, and leave spec.podSelector as it is.
 repair: |
   kubectl -n ${namespace} patch networkpolicy ${backend}-ingress --type=json \
     -p '[{"op": "replace", "path": "/spec/ingress/0/from/0/podSelector/matchLabels", "value": {"app": "${app}"}}]'

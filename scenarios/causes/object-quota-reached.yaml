@@ -30,8 +30,8 @@ check:
     run: ":"
 explanation: |
   A ResourceQuota can limit the number of objects in a namespace. The API server rejects whatever would exceed it, and
-  leaves existing objects alone. A quota that equals today's usage also blocks rolling updates, which start a new pod
-  before they stop an old one.
+  leaves existing objects alone. A quota that equals today's usage also leaves no room for the extra pod of a rolling
+  update. The update is then slow, or stuck if it may not stop an old pod first.
 
   Deleting the quota or one of its limits is not a repair, because it removes a protection.
 wrong:

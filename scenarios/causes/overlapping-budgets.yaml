@@ -14,7 +14,9 @@ evidence:
   - {run: 'kubectl drain ${worker} --ignore-daemonsets --dry-run=server --timeout=5s', shows: more than one PodDisruptionBudget}
   - {run: 'kubectl describe pdb -n ${namespace} | grep -e ^Name: -e ^Selector:', shows: "${secondBudget}"}
 hints:
-  - Try the drain yourself, with --ignore-daemonsets and a --timeout, or with --dry-run=server. Which pod stays, and why?
+  - >-
+    Try the drain yourself, with --ignore-daemonsets --dry-run=server --timeout=10s. Which pod cannot be evicted, and why?
+    Without --dry-run, the node stays cordoned until you uncordon it.
   - Each budget in ${namespace} allows a disruption. Which pods does each of them select?
   - A pod may belong to only one budget. Delete ${secondBudget}.
 repair: |

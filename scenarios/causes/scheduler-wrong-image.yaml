@@ -17,7 +17,7 @@ evidence:
   - {run: 'kubectl describe pod -n kube-system kube-scheduler-${controlPlane} | grep Failed', shows: kube-scheduler.*not found}
   - {run: 'ssh ${controlPlane} grep image: /etc/kubernetes/manifests/kube-*', shows: "kube-scheduler:latest"}
 hints:
-  - The scheduler and the controller manager hold these Leases. Look at their pods in kube-system.
+  - The scheduler and the controller manager each elect a leader with a Lease. Look at their pods in kube-system.
   - The scheduler's image cannot be pulled. Compare its tag with the API server's. A static pod is changed in its file, not with kubectl.
   - On each control plane node, give the image in /etc/kubernetes/manifests/kube-scheduler.yaml the same tag as the API server's.
 repair: |
