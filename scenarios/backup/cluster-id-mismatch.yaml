@@ -78,7 +78,7 @@ expect:
     always: etcd.quorum && etcd.members["etcd-1"].up && etcd.members["etcd-2"].up
     between: [1m15s, 4m]
     steady: true
-  - name: etcd-3 is running, but does not belong to it
+  - name: etcd-3 is running, but does not belong to the new cluster
     always: '"etcd" in machines["etcd-3"].processes && !etcd.members["etcd-3"].up'
     between: [1m15s, 4m]
   - name: meanwhile, some requests fail
@@ -98,7 +98,7 @@ questions:
     ask: Two of three etcd members are restored from a snapshot. The third keeps running with the newer data. What happens?
     choices: [the third brings back the newer data, the third adopts the restored data, the third is ignored]
     answer: 3
-    shown: etcd-3 is running, but does not belong to it
+    shown: etcd-3 is running, but does not belong to the new cluster
     at: 2m
     holds:
       - etcd.leader == "etcd-3"

@@ -72,6 +72,11 @@ questions:
       - ~
     because: "\"all\" only covers pods, Services, Deployments and a few other resource types."
 
+stage:
+  steps:
+    - step: shown/the-file-does-not-bring-the-prices-back
+      sentence: The ConfigMap is still gone. It was never in the file.
+
 task: |
   Back up the whole cluster to /root/backup.db on this machine, without stopping anything. The data on the control plane
   node will then be lost, and your backup will be restored with etcdutl snapshot restore.

@@ -100,3 +100,9 @@ questions:
       - etcd.quorum && !traffic["writes"].up
       - '!etcd.quorum'
     because: A learner does not vote. With one voting member, the quorum is one.
+
+stage:
+  steps:
+    - {step: event/membershipchanged, lesson: false}
+    - {step: do/it-has-caught-up-and-is-promoted, lesson: true}
+    - {step: member-added/etcd-2, lesson: true}

@@ -64,3 +64,10 @@ questions:
     because: >-
       The proxy does not move an existing connection. The kubelet drops it after 30 s of silence and 15 s without a
       reply to its ping.
+
+stage:
+  steps:
+    - step: recovered/heartbeats
+      reason: About 45 s after the cut, the silent connection is given up, and the new one leads to another API server.
+    - step: shown/heartbeats-are-lost-for-about-45-s
+      reason: That is longer than the 40 s after which a node of this release becomes NotReady.

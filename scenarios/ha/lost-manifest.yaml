@@ -54,6 +54,10 @@ questions:
       - podsOf("shop").ready().size() == 4
     because: The ReplicaSet controller creates the pods, but only the scheduler assigns them to nodes.
 
+stage:
+  steps:
+    - {step: pending/shop, lesson: false}
+
 task: |
   Two of the shop's pods have been Pending for a while, and there is no event that explains why. Get them running. Pods
   created later must start too, even after the control plane node reboots.

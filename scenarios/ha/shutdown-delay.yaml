@@ -56,7 +56,7 @@ questions:
     choices: ["no, because the restart is clean", "yes, some"]
     answer: 2
     shown: requests fail during the first restart
-    at: 40s
+    at: 5s
     holds:
       - traffic["users"].failed == 0
       - traffic["users"].failed > 0

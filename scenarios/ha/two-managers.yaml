@@ -56,7 +56,7 @@ questions:
 
 task: |
   When a Deployment is created, too many pods appear, and some of them disappear right away. Find the cause and fix it.
-  Deployments must keep working when one of the control plane nodes fails, and each node must keep all its components.
+  Deployments must keep working when one of the control plane nodes fails, and each must keep its controller manager.
 timeLimit: 30m
 hints:
   - when: 'leaders("kube-controller-manager").size() > 1'

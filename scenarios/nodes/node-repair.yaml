@@ -30,6 +30,10 @@ questions:
     within: 15s
     because: The controller manager waits 50 seconds for a heartbeat (node-monitor-grace-period), and checks every 5 seconds.
 
+stage:
+  steps:
+    - {step: do/the-node-is-notready, lesson: false}
+
 task: A worker is NotReady. Make it Ready again, and make sure that it also comes back after a reboot.
 hints:
   - when: 'nodes["${victim}"].ready != "True"'

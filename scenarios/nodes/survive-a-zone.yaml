@@ -97,7 +97,9 @@ grade:
     finally: 'podsOf("shop").serving("nginx").size() >= 3 && podsOf("shop").ready().exists(p, podsOf("shop").ready().on(p.spec.nodeName).size() < podsOf("shop").ready().size())'
   - name: the rollout is finished
     fatal: true
-    always: deployments.all(d, d.metadata.name != "shop" || d.status.?updatedReplicas.orValue(0) == d.status.?replicas.orValue(0))
+    always: |
+      podsOf("shop").all(p, has(p.spec.nodeName)) &&
+        deployments.all(d, d.metadata.name != "shop" || d.status.?updatedReplicas.orValue(0) == d.status.?replicas.orValue(0))
     between: [25s, 29s]
 harm:
   - {name: the shop stays available, points: 2, always: 'traffic["users"].longestOutage < duration("2s")'}
@@ -136,6 +138,11 @@ wrong:
   - name: a strict rule that blocks the rollout
     run: |
       kubectl patch deployment shop -p '{"spec": {"template": {"spec": {"nodeSelector": null, "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": {"app": "shop"}}}]}}}}'
+      sleep 60
+    fails: the rollout is finished
+  - name: a strict rule that leaves a new pod Pending
+    run: |
+      kubectl patch deployment shop -p '{"spec": {"replicas": 4, "strategy": {"rollingUpdate": {"maxUnavailable": 2}}, "template": {"spec": {"nodeSelector": null, "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": {"app": "shop"}}}]}}}}'
       sleep 60
     fails: the rollout is finished
   - name: more replicas in the same place

@@ -79,3 +79,9 @@ questions:
     because: |
       With three of four nodes NotReady, the controller manager assumes a problem that evictions cannot fix, and stops
       evicting.
+
+stage:
+  steps:
+    - {step: event/zonestatechanged, lesson: true}
+    - step: do/nine-minutes-later
+      reason: The pods have not been evicted. They still show as Running, because only their kubelets update that status.

@@ -179,7 +179,7 @@ stage:
       reason: First comes the kubeadm package, and then kubeadm upgrades the rest.
     - step: do/the-control-plane-goes-to-v1-36
       lesson: true
-      sentence: The control plane goes to v1.35 in the same way, and then to v1.36.
+      reason: It has gone to v1.35 first, in the same way.
     - {step: do/etcd-and-coredns-have-versions-of-their-own, lesson: true}
     - step: do/the-workers-are-still-v1-33
       lesson: true

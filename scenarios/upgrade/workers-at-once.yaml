@@ -118,7 +118,9 @@ stage:
       lesson: true
       sentence: The drain of all workers begins.
       reason: The control plane already runs v1.36. All three Nodes are marked unschedulable.
-    - {step: evicted/web, lesson: true}
+    - step: evicted/web
+      lesson: true
+      sentence: Two web pods are evicted. The third follows a few seconds later.
     - {step: failing/users, lesson: true}
     - step: do/the-new-pods-are-pending
       lesson: true

@@ -116,7 +116,7 @@ grade:
   - name: all workers accept pods
     points: 1
     finally: |
-      podsOf("${shop}").serving("tomcat").size() >= 6 &&
+      podsOf("${shop}").serving("tomcat").size() >= 1 &&
       ["worker-1", "worker-2", "worker-3"].all(n, machines[n].releases["kubelet"] == "v1.36.0" && !has(nodes[n].spec.unschedulable) &&
         (!has(nodes[n].spec.taints) || nodes[n].spec.taints.all(t, t.effect == "PreferNoSchedule")))
 harm:
@@ -139,6 +139,17 @@ solutions:
   - name: a second pod first
     run: |
       kubectl scale deployment ${shop} --replicas=2
+      kubectl rollout status deployment ${shop}
+      for node in worker-1 worker-2 worker-3; do
+        kubectl drain $node --ignore-daemonsets
+        ssh $node "sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
+        ssh $node "apt-get install -y kubeadm=1.36.0-1.1 && kubeadm upgrade node && apt-get install -y kubelet=1.36.0-1.1 && systemctl restart kubelet"
+        kubectl uncordon $node
+        kubectl rollout status deployment ${shop}
+      done
+  - name: a second pod, which must be on another worker
+    run: |
+      kubectl patch deployment ${shop} -p 'spec: {replicas: 2, template: {spec: {affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: ${shop}}}}]}}}}}'
       kubectl rollout status deployment ${shop}
       for node in worker-1 worker-2 worker-3; do
         kubectl drain $node --ignore-daemonsets

@@ -77,7 +77,7 @@ var mechanismMutations = []mechanismMutation{
 	{"readiness", disableAtScenarioStart, "dead-endpoints", "removes the dead pod from the list"},
 	{"tolerations of DaemonSets", disableBeforeClusterBuild, "node-failure", "only the DaemonSet's pod runs there"},
 	{"category all", disableAtScenarioStart, "get-all", "its ConfigMap is not"},
-	{"new cluster ID", disableAtScenarioStart, "cluster-id-mismatch", "does not belong to it"},
+	{"new cluster ID", disableAtScenarioStart, "cluster-id-mismatch", "does not belong to the new cluster"},
 	{"success threshold", disableAtScenarioStart, "success-threshold", "only after further answers"},
 	{"grace period of a drain", disableAtScenarioStart, "drain-flags", "with --grace-period it has that"},
 	{"end of a failed eviction", disableAtScenarioStart, controllersPackage + "TestFailedEvictionCountsAgainstPDBForTwoMinutes",

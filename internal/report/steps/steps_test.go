@@ -301,3 +301,13 @@ steps:
 	assert.Contains(t, actions[0].Command.Output[actions[0].Command.Deciding[0]], "worker-3")
 	assert.Equal(t, "You run kubectl get node worker-3.", actions[1].Sentence)
 }
+
+func TestRequestsRecoverAfterTheBalancerDropsTheDeadServer(t *testing.T) {
+	var order []string
+	for _, step := range Derive(recordBuiltin(t, "cloud-checks")) {
+		if step.ID == "balancer-drops/cp-1" || step.ID == "recovered/users" {
+			order = append(order, step.ID)
+		}
+	}
+	assert.Equal(t, []string{"balancer-drops/cp-1", "recovered/users"}, order)
+}

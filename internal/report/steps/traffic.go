@@ -184,7 +184,14 @@ func describeFailedCount(failed, sent int, requests string) string {
 
 func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outage) {
 	end := toSeconds(outage.End())
-	d := n.newTrafficStep("recovered", probe, end)
+	shownFrom := end
+	// A load balancer may drop a dead API server a moment after the last request that it sent there, but that is why the outage is over.
+	for _, drop := range n.drafts {
+		if probe.Service == "" && drop.kind() == "balancer-drops" && drop.at > shownFrom && drop.at < end+pendingThresholdSeconds {
+			shownFrom = drop.at
+		}
+	}
+	d := n.newTrafficStep("recovered", probe, shownFrom)
 	d.sentence = n.describeOwnRequests(probe) + " succeed again"
 	d.reason = fmt.Sprintf("during this outage of %s, %s failed", formatDuration(end-toSeconds(outage.From)),
 		describeFailedCount(outage.Failed, outage.Sent, "requests"))
@@ -192,7 +199,8 @@ func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outag
 		d.reason += fmt.Sprintf("; %s sent none from %s to %s", probe.From, story.FormatClock(gap.From), story.FormatClock(gap.To))
 	}
 	// The step shows a slightly later request, so that it comes after the step for the repair that ended the outage.
-	request := firstOf(n.sentBetween(end+defaultHoldSimSeconds, end+pendingThresholdSeconds, ofKind(film.UserRequest), aboutObject(probe.Name)))
+	request := firstOf(n.sentBetween(shownFrom+defaultHoldSimSeconds, shownFrom+pendingThresholdSeconds, ofKind(film.UserRequest),
+		aboutObject(probe.Name)))
 	if response := n.responseTo(request); len(response) > 0 && !n.message(request[0]).Failed {
 		n.addHops(d, request, response)
 		return
