@@ -9,7 +9,7 @@ import (
 )
 
 func TestTheMockExamResumesAndEndsWithDebriefs(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipUnlessAll(t)
 	enterStudentFolder(t)
 	state := t.TempDir()
 	t.Setenv("XDG_STATE_HOME", state)

@@ -67,7 +67,7 @@ func TestSite(t *testing.T) {
 // TestFullSiteIncludesGuideChapters generates the site for all built-in scenarios and checks that its course includes the guide's
 // chapters.
 func TestFullSiteIncludesGuideChapters(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipUnlessAll(t)
 	folder := filepath.Join(t.TempDir(), "public")
 	runKsim(t, cli.ExitOK, "site", folder, "--base", "https://example.org/ksim", "--engine=false")
 	assertSelfContained(t, folder)

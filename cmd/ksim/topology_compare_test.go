@@ -205,7 +205,7 @@ func TestDecisionReportIsReproducible(t *testing.T) {
 
 // Without --availability there are no minutes per year, and each command in the result shows what it is cited for.
 func TestCommandsOfTheMatrixReplayItsResults(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipUnlessAll(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("mine.yaml", []byte("cluster: {topology: single, workers: 2, zones: [a, b]}\n"), 0o644))
 	data := runKsim(t, cli.ExitOK, "topology", "compare", "mine.yaml", "-o", "json")

@@ -81,7 +81,7 @@ func TestHealthyRolloutsAreAwaitedInLargeClustersAndForHours(t *testing.T) {
 }
 
 func TestRolloutThatTakesTooLongDoesNotHideWhyAnotherIsStuck(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipUnlessAll(t)
 	t.Chdir(t.TempDir())
 	web, api := oneAtATime(changeDeployment("web", 32, "")), changeDeployment("api", 1, "")
 	require.NoError(t, os.WriteFile("old.yaml", []byte(web+api), 0o644))

@@ -44,7 +44,7 @@ func SkipUnlessFullSuite(t *testing.T) {
 	}
 }
 
-// SkipUnlessAll skips a test unless KSIM_TESTS is all. It is for tests that are too slow for every push, which is about a minute.
+// SkipUnlessAll skips a test unless KSIM_TESTS is all. It is for tests that take half a minute or more, which is too long for every push.
 func SkipUnlessAll(t *testing.T) {
 	t.Helper()
 	if selectedSuite() != "all" {

@@ -52,7 +52,7 @@ func TestUIStatementsInRandomScenarios(t *testing.T) {
 //
 // To check all of them: KSIM_TESTS=all go test ./test/judge -run Library -scenarios all -timeout 2h
 func TestUIStatementsInLibraryScenarios(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipUnlessAll(t)
 	names := strings.Split(*scenarioNames, ",")
 	if *scenarioNames == "all" {
 		names = scenario.Builtins()

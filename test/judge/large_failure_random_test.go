@@ -78,7 +78,7 @@ func newRandomLargeFailure(seed uint64) randomLargeFailure {
 func TestALongerRunConfirmsWhatTheReportSaysAboutTheLastCounts(t *testing.T) {
 	seeds := uint64(2)
 	if thorough.IsCISuite() {
-		seeds = 20
+		seeds = 6
 	} else if thorough.FullSuiteEnabled() {
 		seeds = 400
 	}

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAnIncidentIsALinkThatTheCommandLineAccepts(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	page := openTerminalPage(t, sharedDrillSite, "incident/?level=beginner&topic=services")
 	page.CheckAccessibility()
 	page.Click("#choice button")

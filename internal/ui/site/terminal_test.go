@@ -147,6 +147,7 @@ func (p terminalPage) download(selector string) []byte {
 }
 
 func TestRestoreEtcdCanBeRepairedWithTheEditor(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	page := openTerminalPage(t, sharedDrillSite, "drills/restore-etcd/")
 	assert.NotContains(t, strings.Join(page.Requests(), " "), "bundles/")
 	page.start()
@@ -249,6 +250,7 @@ func TestThePlaygroundHasARealTerminal(t *testing.T) {
 
 // TestThePlaygroundOpensAMoment opens a moment by its link, pulls a plug on the stage, and looks at the cockpit.
 func TestThePlaygroundOpensAMoment(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	page := openTerminalPage(t, sharedDrillSite, "lab/#node-failure@2:00")
 	page.start()
 	assert.Contains(t, page.Text(terminalRows), "2:00 root@admin")
@@ -264,6 +266,7 @@ func TestThePlaygroundOpensAMoment(t *testing.T) {
 }
 
 func TestResetKeepsTheScenarioOfALinkAndBackReturnsToTheSession(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	page := openTerminalPage(t, sharedDrillSite, "lab/#node-failure@2:00")
 	page.start()
 	page.run("echo mine > file")
@@ -306,6 +309,7 @@ func TestLinesThatArePastedIntoThePhonesFieldStaySeparate(t *testing.T) {
 }
 
 func TestADrillOutlastsItsTab(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	const address = "drills/restore-etcd/?student=ann"
 	page := openTerminalPage(t, sharedDrillSite, address)
 	reopen := func() {
