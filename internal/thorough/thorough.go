@@ -2,8 +2,8 @@
 //
 //   - If it is unset, `go test ./...` skips slow tests and samples large families of similar cases.
 //   - KSIM_TESTS=all runs everything, which can take an hour on two cores.
-//   - KSIM_TESTS=ci is like all, but samples the largest families, and skips the slowest tests and the command scripts that the
-//     default suite runs in full. CI runs it in addition to the default suite.
+//   - KSIM_TESTS=ci is like all, but samples the largest families and skips the slowest tests. It also skips the command scripts
+//     that the default suite runs in full, because CI runs both suites.
 //
 // Start reading at SkipUnlessFullSuite.
 package thorough
@@ -44,7 +44,7 @@ func SkipUnlessFullSuite(t *testing.T) {
 	}
 }
 
-// SkipUnlessAll skips a test unless KSIM_TESTS is all. It is for tests that take half a minute or more, which is too long for every push.
+// SkipUnlessAll skips a test unless KSIM_TESTS is all. It is for tests that take about half a minute or more, too long for every push.
 func SkipUnlessAll(t *testing.T) {
 	t.Helper()
 	if selectedSuite() != "all" {

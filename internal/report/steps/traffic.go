@@ -185,7 +185,8 @@ func describeFailedCount(failed, sent int, requests string) string {
 func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outage) {
 	end := toSeconds(outage.End())
 	shownFrom := end
-	// A load balancer may drop a dead API server a moment after the last request that it sent there, but that is why the outage is over.
+	// The recorded outage can end a moment before the load balancer removes the dead API server. The removal is the cause of the
+	// recovery, so the recovery is shown after it.
 	for _, drop := range n.drafts {
 		if probe.Service == "" && drop.kind() == "balancer-drops" && drop.at > shownFrom && drop.at < end+pendingThresholdSeconds {
 			shownFrom = drop.at
