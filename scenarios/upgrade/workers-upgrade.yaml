@@ -117,13 +117,27 @@ grade:
     points: 1
     finally: |
       podsOf("${shop}").serving("tomcat").size() >= 1 &&
+      ["worker-1", "worker-2", "worker-3"].all(n, podsOf("one-per-worker").serving("nginx").on(n).size() == 1) &&
       ["worker-1", "worker-2", "worker-3"].all(n, machines[n].releases["kubelet"] == "v1.36.0" && !has(nodes[n].spec.unschedulable) &&
         (!has(nodes[n].spec.taints) || nodes[n].spec.taints.all(t, t.effect == "PreferNoSchedule")))
 harm:
   - {name: the application stays available, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
 pass: 100% # the task asks for each of these
 then:
-  - {name: traffic increases, after: 10s, run: "kubectl scale deployment ${shop} --replicas=6"}
+  - name: a new pod is started on each worker
+    after: 10s
+    run: |
+      kubectl delete daemonset one-per-worker --ignore-not-found
+      kubectl create -f - <<END
+      apiVersion: apps/v1
+      kind: DaemonSet
+      metadata: {name: one-per-worker}
+      spec:
+        selector: {matchLabels: {app: one-per-worker}}
+        template:
+          metadata: {labels: {app: one-per-worker}}
+          spec: {containers: [{name: web, image: "nginx:1.28"}]}
+      END
 
 causes:
   - name: single-replica
@@ -191,6 +205,20 @@ wrong:
       done
       kubectl uncordon worker-1 worker-2 worker-3
     fails: the application stays available
+  - name: the scheduler is stopped afterward
+    run: |
+      kubectl scale deployment ${shop} --replicas=2
+      kubectl rollout status deployment ${shop}
+      for node in worker-1 worker-2 worker-3; do
+        kubectl drain $node --ignore-daemonsets
+        ssh $node "sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
+        ssh $node "apt-get install -y kubeadm=1.36.0-1.1 && kubeadm upgrade node && apt-get install -y kubelet=1.36.0-1.1 && systemctl restart kubelet"
+        kubectl uncordon $node
+        kubectl rollout status deployment ${shop}
+      done
+      ssh cp-1 mv /etc/kubernetes/manifests/kube-scheduler.yaml /root
+      sleep 30
+    fails: all workers accept pods
   - name: the kubelets are forgotten
     run: |
       kubectl scale deployment ${shop} --replicas=2
