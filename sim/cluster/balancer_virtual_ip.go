@@ -43,7 +43,7 @@ func (c *Cluster) installKeepalived(h *host) {
 		config.Scripts = []keepalived.Script{{Name: "check_apiserver", Command: keepalivedScriptPath,
 			Interval: lb.CheckScript.Interval, FailureThreshold: lb.CheckScript.Fall, SuccessThreshold: lb.CheckScript.Rise, Weight: lb.CheckScript.Weight}}
 		h.writeFile(keepalivedScriptPath, []byte(c.keepalivedCheckScript()))
-		h.machine.Disk().SetExecutable(keepalivedScriptPath, true)
+		h.machine.Disk().SetMode(keepalivedScriptPath, hardware.ExecutableMode)
 	}
 	h.writeFile(keepalived.ConfigPath, []byte(config.Text()))
 	h.installPackagedService("keepalived", systemdUnitText("Keepalive Daemon (LVS and VRRP)", "/usr/sbin/keepalived --dont-fork"),

@@ -34,6 +34,13 @@ func (h *host) copyFile(from *host, path, to string) {
 	content, err := from.machine.Disk().Read(path)
 	mustSucceed(err)
 	h.writeContent(to, content)
+	h.machine.Disk().SetMode(to, from.machine.Disk().Mode(path))
+}
+
+// writeManifest writes the manifest of a static pod as kubeadm does.
+func (h *host) writeManifest(pod *phases.StaticPod) {
+	h.writeContent(pod.Path(), pod.Manifest())
+	h.machine.Disk().SetMode(pod.Path(), hardware.PrivateFileMode)
 }
 
 // installPackagedService installs a systemd service whose executable comes from a package.
@@ -218,7 +225,7 @@ func (h *host) installRuntimeConfig() {
 	h.writeFile(containerd.CNIConfigPath, []byte(h.runtime.InstalledCNIConfig()))
 	for _, name := range containerd.InstalledCNIPlugins() {
 		h.writeFile(containerd.CNIPluginDir+"/"+name, []byte(containerd.CNIPluginContent))
-		h.machine.Disk().SetExecutable(containerd.CNIPluginDir+"/"+name, true)
+		h.machine.Disk().SetMode(containerd.CNIPluginDir+"/"+name, hardware.ExecutableMode)
 	}
 }
 

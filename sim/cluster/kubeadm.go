@@ -171,7 +171,7 @@ func (c *Cluster) installStaticPods(h *host) {
 	}
 	pods, managers := pods[:len(pods)-2], pods[len(pods)-2:]
 	for _, pod := range pods {
-		h.writeContent(pod.Path(), pod.Manifest())
+		h.writeManifest(pod)
 	}
 	c.atFirstBoot(h, func(i *kubeadmInstaller) {
 		servers := []string{n.ControllerManagerServerURL()}
@@ -188,7 +188,7 @@ func (c *Cluster) installStaticPods(h *host) {
 		}
 		for _, pod := range managers {
 			if !h.machine.Disk().Exists(pod.Path()) {
-				h.writeContent(pod.Path(), pod.Manifest())
+				h.writeManifest(pod)
 			}
 		}
 	})

@@ -51,6 +51,7 @@ type KeyUsage uint8
 const (
 	ServerAuth KeyUsage = 1 << iota
 	ClientAuth
+	OtherUsage // any usage that TLS does not accept, such as codeSigning
 )
 
 // Certificate is a simplified X.509 certificate. It also holds the fields of a signing request.
@@ -147,6 +148,9 @@ func (c Certificate) encodeFields() []byte {
 	if c.Usage&ClientAuth != 0 {
 		add("Usage", "clientAuth")
 	}
+	if c.Usage&OtherUsage != 0 {
+		add("Usage", "other")
+	}
 	add("Key", string(c.Key))
 	add("Issuer Key", string(c.IssuerKey))
 	return text
@@ -234,6 +238,8 @@ func (c *Certificate) addUsage(name string) {
 		c.Usage |= ServerAuth
 	case "clientAuth":
 		c.Usage |= ClientAuth
+	case "other":
+		c.Usage |= OtherUsage
 	}
 }
 

@@ -56,6 +56,9 @@ func (d *Disk) IsDir(path string) bool {
 	return len(d.List(path)) > 0 || len(d.logPaths(path)) > 0 && d.logs[path] == nil || len(d.dirsBelow(path)) > 0
 }
 
+// IsFile reports whether path is a file, a log or a symbolic link, as opposed to a directory or nothing.
+func (d *Disk) IsFile(path string) bool { return d.files[path] != nil || d.logs[path] != nil }
+
 // DirEntries returns the sorted names of a directory's entries.
 func (d *Disk) DirEntries(dir string) []string {
 	prefix := strings.TrimSuffix(dir, "/") + "/"
@@ -85,6 +88,7 @@ func (d *Disk) dirsBelow(dir string) []string {
 
 // removeDirs removes a directory and its subdirectories, and reports whether any existed. The parent directory is kept.
 func (d *Disk) removeDirs(dir string) bool {
+	d.takeDirModes(dir)
 	found := d.dirs[dir]
 	d.deleteDir(dir)
 	for _, p := range d.dirsBelow(dir) {
@@ -104,6 +108,11 @@ func (d *Disk) renameDirs(from, to string) bool {
 		d.deleteDir(p)
 		d.addDir(to + strings.TrimPrefix(p, from))
 	}
+	modes := d.takeDirModes(from)
+	delete(d.dirModes, to)
+	for rest, mode := range modes { // any order: each iteration sets a different key
+		d.dirModes[to+rest] = mode
+	}
 	return len(moved) > 0
 }
 
@@ -120,6 +129,13 @@ func (d *Disk) ModTime(path string) sim.Time {
 	return latest
 }
 
+// SetModTime sets the time that ModTime returns for a file. It does nothing for logs and directories.
+func (d *Disk) SetModTime(path string, t sim.Time) {
+	if f := d.fileFollowingSymlinks(path); f != nil {
+		f.modified = t
+	}
+}
+
 // CopyDir recursively copies the directory from on source, including logs, to the directory to on d. It returns
 // ErrNoSpace if d is full.
 func (d *Disk) CopyDir(source *Disk, from, to string) error {
@@ -129,9 +145,10 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 	if isImpossiblePath(to) {
 		return ErrNotExist
 	}
-	d.MakeDir(to)
-	for _, p := range source.dirsBelow(from) {
-		d.MakeDir(to + strings.TrimPrefix(p, from))
+	for _, p := range append([]string{from}, source.dirsBelow(from)...) {
+		copied := to + strings.TrimPrefix(p, from)
+		d.MakeDir(copied)
+		d.SetMode(copied, source.Mode(p))
 	}
 	for _, p := range source.List(from) {
 		copied := to + strings.TrimPrefix(p, from)
@@ -142,7 +159,7 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 		if err := d.Write(copied, source.files[p].currentContent()); err != nil {
 			return err
 		}
-		d.SetExecutable(copied, source.files[p].executable)
+		d.SetMode(copied, source.files[p].mode)
 	}
 	for _, p := range source.logPaths(from) {
 		if err := d.writeLog(to+strings.TrimPrefix(p, from), source.logs[p].copy()); err != nil {
@@ -150,18 +167,4 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 		}
 	}
 	return nil
-}
-
-// SetExecutable sets or clears a file's executable bit. It does nothing for logs and directories.
-func (d *Disk) SetExecutable(path string, executable bool) {
-	if f := d.fileFollowingSymlinks(path); f != nil && f.executable != executable {
-		f.executable = executable
-		d.recordChangeCause(d.Resolve(path))
-	}
-}
-
-// IsExecutable reports whether path is an executable file.
-func (d *Disk) IsExecutable(path string) bool {
-	f := d.fileFollowingSymlinks(path)
-	return f != nil && f.executable
 }

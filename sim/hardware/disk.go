@@ -73,6 +73,7 @@ type Disk struct {
 	logs                                   map[string]*RecordLog
 	// directories that were created or emptied; others exist implicitly through their files
 	dirs                map[string]bool
+	dirModes            map[string]FileMode // the modes that have been set on directories
 	busyUntil           sim.Time
 	watches             []*diskWatch
 	changeObserver      func(path string)
@@ -88,7 +89,7 @@ type file struct {
 	modified       sim.Time
 	dirty          fileDirtyState
 	writeCount     uint32
-	executable     bool // the file's executable bit
+	mode           FileMode
 	preinstalled   bool // the file was created before the machine's first boot
 }
 
@@ -167,7 +168,7 @@ func (d *Disk) store(path string, content FileContent, how writeMode) {
 	f := d.files[path]
 	if f == nil {
 		d.unlinkLog(path)
-		f = &file{preinstalled: d.machine.bootCount == 0}
+		f = &file{mode: DefaultFileMode, preinstalled: d.machine.bootCount == 0}
 		d.addJournalEntry(journalEntry{path: path})
 		d.setFile(path, f)
 		how = max(how, writeAppend)
@@ -423,6 +424,7 @@ func (d *Disk) SlowdownCause(atLeast time.Duration, since sim.Time) sim.EventID 
 func (d *Disk) Wipe() {
 	d.machine.datacenter.WakePeriodicCheckers()
 	defer clear(d.dirs)
+	defer clear(d.dirModes)
 	d.machine.logs, d.machine.exitErrorsByProgram = nil, nil
 	for _, p := range append([]string(nil), d.paths...) {
 		d.Remove(p)
@@ -502,11 +504,11 @@ func (d *Disk) Size(path string) int64 {
 	return 0
 }
 
-// OpenLog returns the log at path, creating it if needed. The directory entry is durable immediately.
+// OpenLog returns the log at path, creating it with the mode 600 if needed. The directory entry is durable immediately.
 func (d *Disk) OpenLog(path string) *RecordLog {
 	l := d.logs[path]
 	if l == nil {
-		l = &RecordLog{disk: d}
+		l = &RecordLog{disk: d, mode: PrivateFileMode}
 		d.logs[path] = l
 	}
 	return l

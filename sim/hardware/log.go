@@ -12,6 +12,7 @@ type RecordLog struct {
 	PreallocatedBytes int64 // bytes preallocated for the log
 
 	disk          *Disk
+	mode          FileMode
 	chunks        [][]any // records in chunks of logChunkSize (or as passed to Replace), so that growth never copies
 	freeChunks    [][]any // chunks emptied by DiscardUnneeded, kept for reuse
 	length        int

@@ -74,7 +74,7 @@ func (d *Disk) writeLog(path string, c *LogCopy) error {
 	}
 	d.unlinkFile(path)
 	d.addJournalEntry(journalEntry{path: path, isLog: true, log: d.logs[path]})
-	d.logs[path] = &RecordLog{disk: d, PreallocatedBytes: c.size, dirtySince: d.machine.uptimeExcludingFreezes()}
+	d.logs[path] = &RecordLog{disk: d, mode: PrivateFileMode, PreallocatedBytes: c.size, dirtySince: d.machine.uptimeExcludingFreezes()}
 	d.logs[path].setRecords(slices.Clone(c.records))
 	return nil
 }

@@ -34,16 +34,16 @@ func (m *Machine) EraseExceptVolumes(erase func()) {
 
 // volumeFile is a copy of a file on a network-attached volume.
 type volumeFile struct {
-	path       string
-	content    FileContent
-	executable bool
+	path    string
+	content FileContent
+	mode    FileMode
 }
 
 func (d *Disk) volumeFiles(dir string) []volumeFile {
 	var files []volumeFile
 	for _, path := range d.List(dir) {
 		f := d.files[path]
-		files = append(files, volumeFile{path: path, content: f.currentContent(), executable: f.executable})
+		files = append(files, volumeFile{path: path, content: f.currentContent(), mode: f.mode})
 	}
 	return files
 }
@@ -52,6 +52,6 @@ func (d *Disk) volumeFiles(dir string) []volumeFile {
 func (d *Disk) storeVolumeFiles(files []volumeFile) {
 	for _, f := range files {
 		d.store(f.path, f.content, writeSync)
-		d.files[f.path].executable = f.executable
+		d.files[f.path].mode = f.mode
 	}
 }

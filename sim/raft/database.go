@@ -230,8 +230,12 @@ func (s *Server) openDataFiles(db *Database) error {
 			version: s.config.Version}
 	}
 	disk := s.process.Machine().Disk()
+	isNew := !disk.IsFile(s.config.dbPath())
 	if err := disk.WriteSync(s.config.dbPath(), &liveDatabaseFile{s, db}); err != nil && !disk.Exists(s.config.dbPath()) {
 		return fmt.Errorf("cannot access member directory: %w", err)
+	}
+	if isNew {
+		makeDataDirPrivate(disk, s.config)
 	}
 	s.dbFile, _ = disk.Open(s.config.dbPath())
 	s.wal.log.PreallocatedBytes = walSegmentSize

@@ -30,6 +30,15 @@ func (snapFile) Size() int64 { return 8 << 10 }
 func (c *Config) snapDir() string { return path.Dir(c.dbPath()) }
 func (c *Config) walDir() string  { return path.Dir(c.walPath()) }
 
+// makeDataDirPrivate gives a new data directory and its database the modes with which etcd creates them (client/pkg/fileutil, v3.6).
+func makeDataDirPrivate(disk *hardware.Disk, c *Config) {
+	memberDir := path.Dir(c.snapDir())
+	for _, dir := range []string{path.Dir(memberDir), memberDir, c.snapDir(), c.walDir()} {
+		disk.SetMode(dir, hardware.PrivateDirMode)
+	}
+	disk.SetMode(c.dbPath(), hardware.PrivateFileMode)
+}
+
 // writeSnapFile writes the .snap file for db, and removes the oldest such files.
 func writeSnapFile(disk *hardware.Disk, c *Config, wal *walMetadata, db *Database) {
 	// A full disk is reported by the next write to the WAL.

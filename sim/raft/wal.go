@@ -176,6 +176,7 @@ func writeDataDir(disk *hardware.Disk, c *Config, snapshot walSnapshot, vote uin
 	if err := disk.WriteSync(c.dbPath(), db); err != nil {
 		return err
 	}
+	defer makeDataDirPrivate(disk, c)
 	wal := &writeAheadLog{disk.OpenLog(c.walPath()), &walMetadata{db.membership.byName(c.Name).ID, db.membership.id}, snapshot}
 	wal.log.PreallocatedBytes = walSegmentSize
 	wal.rewrite(nil, newHardState(db.term, vote, db.index))

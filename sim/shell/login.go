@@ -36,33 +36,49 @@ func sshCommand() *command {
 	}
 }
 
-// skipSSHOptions returns the arguments from the host name on, and the values of -o. If it finds an option that is not modeled, it
-// returns only that option.
-func skipSSHOptions(args []string) (rest, settings []string, unsupported string) {
-	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
-		switch {
-		case slices.Contains([]string{"-t", "-tt", "-T", "-q", "-n"}, args[0]):
-			args = args[1:]
-		case args[0] == "-i" && len(args) > 1:
-			args = args[2:] // every machine accepts root logins
-		case args[0] == "-o" && len(args) > 1:
-			settings = append(settings, args[1])
-			args = args[2:]
-		case strings.HasPrefix(args[0], "-o"):
-			settings = append(settings, args[0][2:])
-			args = args[1:]
+// sshArguments is the command line of ssh.
+type sshArguments struct {
+	targetIndex int      // the index of [USER@]MACHINE among the arguments, or 0 if it is missing
+	flags       []string // the options without a value, such as -n
+	settings    []string // the values of -o
+	command     []string
+	unsupported string // the first option that is not modeled; the arguments after it are not parsed
+}
+
+// parseSSHArguments parses a command line that starts with ssh. Like OpenSSH, it accepts options both before and after the machine.
+func parseSSHArguments(args []string) (parsed sshArguments) {
+	for i := 1; i < len(args); i++ {
+		switch arg, hasNext := args[i], i+1 < len(args); {
+		case !strings.HasPrefix(arg, "-") && parsed.targetIndex == 0:
+			parsed.targetIndex = i
+		case !strings.HasPrefix(arg, "-"):
+			parsed.command = args[i:]
+			return parsed
+		case arg == "--" && parsed.targetIndex > 0:
+			parsed.command = args[i+1:]
+			return parsed
+		case slices.Contains([]string{"-t", "-tt", "-T", "-q", "-n"}, arg):
+			parsed.flags = append(parsed.flags, arg)
+		case arg == "-i" && hasNext:
+			i++ // every machine accepts root logins
+		case arg == "-o" && hasNext:
+			i++
+			parsed.settings = append(parsed.settings, args[i])
+		case strings.HasPrefix(arg, "-o"):
+			parsed.settings = append(parsed.settings, arg[2:])
 		default:
-			return nil, nil, args[0]
+			parsed.unsupported = arg
+			return parsed
 		}
 	}
-	return args, settings, ""
+	return parsed
 }
 
 func stripUserPrefix(target string) string { return target[strings.LastIndex(target, "@")+1:] }
 
 func checkSSH(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
-	rest, _, _ := skipSSHOptions(args[1:])
-	if len(rest) == 0 {
+	target := parseSSHArguments(args).targetIndex
+	if target == 0 {
 		return nil
 	}
 	var names []string
@@ -72,41 +88,38 @@ func checkSSH(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
 	if s.HasVirtualIP() {
 		names = append(names, spec.VirtualIPHostName)
 	}
-	if name := stripUserPrefix(rest[0]); !slices.Contains(names, name) {
-		return []program.ArgumentIssue{{ArgIndex: len(args) - len(rest), Message: fmt.Sprintf("no machine %q%s", name,
+	if name := stripUserPrefix(args[target]); !slices.Contains(names, name) {
+		return []program.ArgumentIssue{{ArgIndex: target, Message: fmt.Sprintf("no machine %q%s", name,
 			program.DidYouMean(name, names))}}
 	}
 	return nil
 }
 
 func runSSH(c *programCall) int {
-	args, settings, unsupported := skipSSHOptions(c.Args[1:])
-	if unsupported != "" {
-		return c.Refusef(exitSSHFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", unsupported)
+	args := parseSSHArguments(c.Args)
+	if args.unsupported != "" {
+		return c.Refusef(exitSSHFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", args.unsupported)
 	}
-	if len(args) == 0 || strings.LastIndex(args[0], "@") == 0 { // the user name must not be empty
+	if args.targetIndex == 0 || strings.LastIndex(c.Args[args.targetIndex], "@") == 0 { // the user name must not be empty
 		return c.Failf(exitSSHFailed, "usage: ssh MACHINE [COMMAND]")
 	}
-	options := c.Args[:len(c.Args)-len(args)]
-	name := stripUserPrefix(args[0])
-	if status := connectSSH(c, name, settings); status != 0 {
+	machine, status := connectSSH(c, stripUserPrefix(c.Args[args.targetIndex]), args.settings)
+	if status != 0 {
 		return status
 	}
-	machine := admin.ClusterOf(c.Env).Machine(name)
-	name = machine.Name // resolve a virtual IP to the machine that serves it
-	if slices.Contains(options, "-n") {
+	if slices.Contains(args.flags, "-n") {
 		c.Stdin = program.NewPipeFromText("")
 	}
-	command := strings.TrimPrefix(strings.Join(args[1:], " "), "-- ")
+	command := strings.Join(args.command, " ")
 	remoteEnv := c.Env.NewLogin(machine)
-	closedMessage := "Connection to " + name + " closed.\n"
+	closedMessage := "Connection to " + machine.Name + " closed.\n"
 	switch {
 	case command == "" && c.Stdin.IsTerminal():
 		c.OpenedNestedShell = &program.NestedShell{Env: remoteEnv, ExitMessage: "logout\n" + closedMessage}
 		return 0
 	case command == "": // without a command, sshd starts a login shell that reads stdin
 		command = "bash -l"
-		if !slices.ContainsFunc(options, func(o string) bool { return o == "-T" || o == "-q" }) {
+		if !slices.ContainsFunc(args.flags, func(o string) bool { return o == "-T" || o == "-q" }) {
 			c.Failf(0, "Pseudo-terminal will not be allocated because stdin is not a terminal.")
 		}
 	}
@@ -123,7 +136,7 @@ func runSSH(c *programCall) int {
 		}
 	})
 	session := newSessionInEnv(remoteEnv)
-	status := session.runRemote(c.Proc, streams, file.Stmts)
+	status = session.runRemote(c.Proc, streams, file.Stmts)
 	// the command opened an interactive shell, as in: ssh -t MACHINE sudo -i
 	if shell := session.nestedSession; shell != nil {
 		c.OpenedNestedShell = &program.NestedShell{Env: shell.Environment, ExitMessage: shell.login.ExitMessage + closedMessage}
@@ -135,9 +148,24 @@ func runSSH(c *programCall) int {
 	return status
 }
 
-// connectSSH simulates connecting to port 22 of the named machine. It returns 0 on success; otherwise it prints ssh's
-// error and returns ssh's exit status.
-func connectSSH(c *programCall, name string, settings []string) int {
+// connectSSH simulates connecting to port 22 of a host, and returns the machine that answers. If that fails, it prints ssh's
+// error and returns ssh's exit status, which is otherwise 0.
+func connectSSH(c *programCall, host string, settings []string) (*hardware.Machine, int) {
+	reportSSHConfigFiles(c.Env, host)
+	cluster := admin.ClusterOf(c.Env)
+	to, address := cluster.Machine(host), c.Env.Machine.LookupHostsFile(host)
+	switch {
+	case to == nil:
+		to = cluster.Machine(address)
+	case address != host && cluster.Machine(address) != to:
+		// The name of a machine is never redirected, so that the steps and checks of a drill always reach the machine that they name.
+		c.Env.Machine.ReportUnmodeled("the entry for "+host+" in /etc/hosts has no effect on ssh", "a real ssh connects to "+address)
+	}
+	return to, dialSSH(c, to, host, address, settings)
+}
+
+// dialSSH implements connectSSH for a host that has been resolved to an address, or to its own name, and to a machine, which may be nil.
+func dialSSH(c *programCall, to *hardware.Machine, name, address string, settings []string) int {
 	timeout, err := applySSHSettings(c.Env.Machine, settings)
 	if err != nil {
 		return c.Failf(exitSSHFailed, "%v", err)
@@ -149,8 +177,7 @@ func connectSSH(c *programCall, name string, settings []string) int {
 		c.Proc.Sleep(wait)
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: %s", name, why)
 	}
-	to := admin.ClusterOf(c.Env).Machine(name)
-	if _, err := netip.ParseAddr(name); to == nil && err == nil {
+	if _, err := netip.ParseAddr(address); to == nil && err == nil {
 		return failAfter(arpTimeout, "No route to host")
 	}
 	if to == nil || to.Unaddressable() && c.Env.Grant == nil { // only a shell with a program.Grant can reach an unaddressable machine

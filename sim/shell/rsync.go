@@ -2,6 +2,7 @@ package shell
 
 import (
 	"bytes"
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -34,6 +35,8 @@ type rsyncRun struct {
 	*programCall
 	recursive, verbose, dryRun, deleteExtra, ignoreExisting, removeSources, relative, makePath, preserveSymlinks bool
 	excludes                                                                                                     []string
+
+	preserveModes, preserveTimes bool
 
 	destination          string // the path as it was typed
 	from, to             *program.Environment
@@ -102,13 +105,15 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 	f.BoolVarP(&r.dryRun, "dry-run", "n", false, "")
 	f.BoolVarP(&r.relative, "relative", "R", false, "")
 	f.BoolVarP(&r.preserveSymlinks, "links", "l", false, "")
+	f.BoolVarP(&r.preserveModes, "perms", "p", false, "")
+	f.BoolVarP(&r.preserveTimes, "times", "t", false, "")
 	f.BoolVar(&r.deleteExtra, "delete", false, "")
 	f.BoolVar(&r.ignoreExisting, "ignore-existing", false, "")
 	f.BoolVar(&r.removeSources, "remove-source-files", false, "")
 	f.BoolVar(&r.makePath, "mkpath", false, "")
 	f.StringArrayVar(&r.excludes, "exclude", nil, "")
 	// Accepted but ignored: these flags affect only the transport, or file attributes that ksim does not model.
-	for _, flag := range []string{"z compress", "c checksum", "h human-readable", "p perms", "t times", "o owner", "g group",
+	for _, flag := range []string{"z compress", "c checksum", "h human-readable", "o owner", "g group",
 		"H hard-links", "A acls", "X xattrs", "S sparse", " partial", " numeric-ids"} {
 		letter, name, _ := strings.Cut(flag, " ")
 		f.BoolP(name, letter, false, "")
@@ -118,6 +123,8 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 	}
 	r.recursive = r.recursive || *archive
 	r.preserveSymlinks = r.preserveSymlinks || *archive
+	r.preserveModes = r.preserveModes || *archive
+	r.preserveTimes = r.preserveTimes || *archive
 	r.verbose = (r.verbose || *progress) && !*quiet
 	shell := strings.Fields(*remoteShell)
 	switch {
@@ -142,9 +149,9 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 
 // parseSSHOptions reads the options of the remote shell, and reports whether all of them are modeled.
 func (r *rsyncRun) parseSSHOptions(options []string) bool {
-	rest, settings, unsupported := skipSSHOptions(options)
-	r.sshSettings = settings
-	return len(rest) == 0 && unsupported == ""
+	args := parseSSHArguments(append([]string{"ssh"}, options...))
+	r.sshSettings = args.settings
+	return args.targetIndex == 0 && args.unsupported == ""
 }
 
 func isRemotePath(arg string) bool {
@@ -164,7 +171,7 @@ func expandRemoteGlob(env *program.Environment, file string) []string {
 	dir, pattern := path.Split(file)
 	var matches []string
 	for _, name := range env.Machine.Disk().DirEntries(path.Clean(dir)) {
-		if matched, _ := path.Match(pattern, name); matched && (name[0] != '.' || pattern[0] == '.') {
+		if program.MatchGlob(pattern, name) && (name[0] != '.' || pattern[0] == '.') {
 			matches = append(matches, dir+name)
 		}
 	}
@@ -190,7 +197,10 @@ func (r *rsyncRun) copySource(arg, file, target string, intoDir bool) {
 	name := path.Base(file)
 	switch {
 	case r.relative:
-		name = strings.TrimPrefix(path.Clean("/"+arg), "/")
+		if _, kept, isMarked := strings.Cut(arg, "/./"); isMarked { // only the part after the marker is recreated
+			arg = kept
+		}
+		name = cmp.Or(strings.TrimPrefix(path.Clean("/"+arg), "/"), ".")
 		if pattern := path.Base(name); pattern != path.Base(file) && strings.ContainsAny(pattern, "*?[") {
 			name = path.Join(path.Dir(name), path.Base(file))
 		}
@@ -239,8 +249,7 @@ func (r *rsyncRun) isExcluded(name string, isDir bool) bool {
 		if !anchored {
 			elements = elements[max(0, len(elements)-strings.Count(pattern, "/")-1):]
 		}
-		matched, _ := path.Match(pattern, strings.Join(elements, "/")) // a malformed pattern matches nothing
-		return matched && (isDir || !onlyDirs)
+		return program.MatchGlob(pattern, strings.Join(elements, "/")) && (isDir || !onlyDirs)
 	})
 }
 
@@ -258,12 +267,8 @@ func (r *rsyncRun) copyEntry(file, into, name string) {
 	}
 	entries := source.DirEntries(file)
 	for _, entry := range disk.DirEntries(into) {
-		extra, extraName := path.Join(into, entry), path.Join(name, entry)
-		if r.deleteExtra && !slices.Contains(entries, entry) && !r.isExcluded(extraName, r.to.IsDir(extra)) {
-			r.report("deleting " + extraName)
-			if !r.dryRun {
-				disk.Remove(extra)
-			}
+		if r.deleteExtra && !slices.Contains(entries, entry) {
+			r.deleteEntry(path.Join(into, entry), path.Join(name, entry))
 		}
 	}
 	if !r.to.IsDir(into) {
@@ -271,8 +276,10 @@ func (r *rsyncRun) copyEntry(file, into, name string) {
 		if !r.dryRun {
 			disk.Remove(into)
 			disk.MakeDir(into)
+			disk.SetMode(into, source.Mode(file).WithUmask())
 		}
 	}
+	r.preserveAttributes(file, into)
 	isSubdir := func(entry string) bool { return r.from.IsDir(path.Join(file, entry)) }
 	files := slices.DeleteFunc(slices.Clone(entries), isSubdir)
 	subdirs := slices.DeleteFunc(entries, func(entry string) bool { return !isSubdir(entry) })
@@ -281,6 +288,41 @@ func (r *rsyncRun) copyEntry(file, into, name string) {
 		if next := path.Join(file, entry); source != disk || next != into && !strings.HasPrefix(into, next+"/") {
 			r.copyEntry(next, path.Join(into, entry), path.Join(name, entry))
 		}
+	}
+}
+
+// deleteEntry deletes a file or directory from the destination, except what is excluded. It reports whether all of it is gone.
+func (r *rsyncRun) deleteEntry(file, name string) bool {
+	disk, isDir := r.to.Machine.Disk(), r.to.IsDir(file)
+	if r.isExcluded(name, isDir) {
+		return false
+	}
+	isEmpty := true
+	for _, entry := range slices.Backward(disk.DirEntries(file)) {
+		isEmpty = r.deleteEntry(path.Join(file, entry), path.Join(name, entry)) && isEmpty
+	}
+	if !isEmpty {
+		r.Printf("cannot delete non-empty directory: %s\n", name)
+		return false
+	}
+	if isDir {
+		name += "/"
+	}
+	r.report("deleting " + name)
+	if !r.dryRun {
+		disk.Remove(file)
+	}
+	return true
+}
+
+// preserveAttributes gives a copy the mode and the modification time of its source, as far as the options ask for that.
+func (r *rsyncRun) preserveAttributes(file, into string) {
+	source, disk := r.from.Machine.Disk(), r.to.Machine.Disk()
+	if r.preserveModes && !r.dryRun {
+		disk.SetMode(into, source.Mode(file))
+	}
+	if r.preserveTimes && !r.dryRun {
+		disk.SetModTime(into, source.ModTime(file))
 	}
 }
 
@@ -309,6 +351,7 @@ func (r *rsyncRun) copyFile(file, into, name string) {
 			return
 		}
 	}
+	r.preserveAttributes(file, into)
 	if r.removeSources && !r.dryRun {
 		source.Remove(file)
 	}
@@ -327,14 +370,14 @@ func (r *rsyncRun) copyLink(target, into, name string) {
 	}
 }
 
-// sameBytes reports whether two files have the same bytes and executable bit. It returns false for content that ksim does not store as
+// sameBytes reports whether two files have the same bytes. It returns false for content that ksim does not store as
 // bytes, such as an etcd snapshot.
 func sameBytes(a *hardware.Disk, fileA string, b *hardware.Disk, fileB string) bool {
 	contentA, _ := a.Read(fileA) // a missing file has no bytes
 	contentB, _ := b.Read(fileB)
 	bytesA, okA := hardware.FileBytesOf(contentA)
 	bytesB, okB := hardware.FileBytesOf(contentB)
-	return okA && okB && bytes.Equal(bytesA, bytesB) && a.IsExecutable(fileA) == b.IsExecutable(fileB)
+	return okA && okB && bytes.Equal(bytesA, bytesB)
 }
 
 // replaceFile copies a file of any kind, including a write-ahead log.
@@ -343,13 +386,10 @@ func replaceFile(source *hardware.Disk, file string, disk *hardware.Disk, into s
 		disk.Remove(into)
 	}
 	content, err := source.Read(file)
-	if err == nil {
-		err = disk.Write(into, content)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		disk.SetExecutable(into, source.IsExecutable(file))
-	}
-	return err
+	return disk.WriteWithMode(into, content, source.Mode(file).WithUmask())
 }
 
 func (r *rsyncRun) printSummary() {

@@ -282,6 +282,12 @@ func isSameOnEveryMachine(stmt *syntax.Stmt) bool {
 	if list, ok := stmt.Cmd.(*syntax.BinaryCmd); ok && (list.Op == syntax.AndStmt || list.Op == syntax.OrStmt) {
 		return isSameOnEveryMachine(list.X) && isSameOnEveryMachine(list.Y)
 	}
+	for node := range syntax.Preorder(stmt) {
+		switch node.(type) {
+		case *syntax.CmdSubst, *syntax.ProcSubst:
+			return false
+		}
+	}
 	return isCallOf(stmt, "fault", "sleep", "wait")
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
 )
 
 // harmlessSSHKeywords are the ssh_config(5) keywords that ksim can safely ignore, because every simulated machine accepts every login.
@@ -113,4 +114,24 @@ func ignoresSSHKeyword(setting, keyword string) bool {
 		matches, _ := path.Match(pattern, keyword) // an invalid pattern matches nothing
 		return matches
 	})
+}
+
+// reportSSHConfigFiles gives a notice for each setting in the configuration files of ssh that could change a connection to host.
+func reportSSHConfigFiles(env *program.Environment, host string) {
+	for _, file := range []string{program.HomeDir + "/.ssh/config", "/etc/ssh/ssh_config"} {
+		appliesToHost := true
+		for line := range strings.Lines(env.Machine.Disk().ReadText(env.PathOnMachine(file))) {
+			words := strings.Fields(strings.Replace(line, "=", " ", 1))
+			if len(words) < 2 || strings.HasPrefix(words[0], "#") {
+				continue
+			}
+			switch keyword := strings.ToLower(words[0]); {
+			case keyword == "host":
+				appliesToHost = slices.ContainsFunc(words[1:], func(pattern string) bool { return program.MatchGlob(pattern, host) })
+			case keyword == "port" && words[1] == "22", slices.Contains(strings.Fields(harmlessSSHKeywords), keyword):
+			case appliesToHost || keyword == "match":
+				env.Machine.ReportUnmodeled(words[0]+" in "+file+" has no effect", "the real ssh applies it")
+			}
+		}
+	}
 }

@@ -108,7 +108,7 @@ func (s *Study) etcdPreconditions() []string {
 	}
 	text := "etcd's disks sync within " + runner.FormatLatency(fsync)
 	if trip := cluster.EtcdRoundTrip(); trip > 0 {
-		text += ", and a round trip between members takes at most " + runner.FormatLatency(trip)
+		text += ", and a round trip between members takes about " + runner.FormatLatency(trip)
 	}
 	return []string{text + ". That meets the published guidance."}
 }

@@ -81,7 +81,7 @@ func (r *ScenarioRun) copyFilesToGradingMachine() {
 	from, to := r.Cluster.Machine(spec.AdminMachineName).Disk(), r.gradingMachine.Disk()
 	for _, path := range from.List("/") {
 		if content, err := from.Read(path); err == nil && !to.Exists(path) && to.WriteSync(path, content) == nil {
-			to.SetExecutable(path, from.IsExecutable(path))
+			to.SetMode(path, from.Mode(path))
 		}
 	}
 }

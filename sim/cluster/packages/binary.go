@@ -86,14 +86,14 @@ func Unpack(m *hardware.Machine, p Package) {
 	version, _, _ := strings.Cut(p.Version, "-")
 	// The error is ignored: on a full disk, an earlier write would already have failed.
 	_ = m.Disk().WriteSync(UsrBin+"etcdctl", &Binary{Name: "etcdctl", EtcdVersion: version})
-	m.Disk().SetExecutable(UsrBin+"etcdctl", true)
+	m.Disk().SetMode(UsrBin+"etcdctl", hardware.ExecutableMode)
 }
 
 // WritePackagedExecutable writes a packaged executable to the given path.
 func WritePackagedExecutable(m *hardware.Machine, path string) {
 	// The error is ignored: on a full disk, an earlier write would already have failed.
 	_ = m.Disk().WriteSync(path, PackagedExecutable{path[strings.LastIndex(path, "/")+1:]})
-	m.Disk().SetExecutable(path, true)
+	m.Disk().SetMode(path, hardware.ExecutableMode)
 }
 
 // InstallBinaries writes the named control plane binaries to BinDir, where their unit files expect them.
@@ -104,7 +104,7 @@ func InstallBinaries(m *hardware.Machine, r *api.Release, names ...string) {
 			b.EtcdVersion = r.EtcdVersion()
 		}
 		_ = m.Disk().WriteSync(BinDir+name, b) // cannot fail: the disk of a new machine is empty
-		m.Disk().SetExecutable(BinDir+name, true)
+		m.Disk().SetMode(BinDir+name, hardware.ExecutableMode)
 	}
 }
 

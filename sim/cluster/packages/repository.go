@@ -154,7 +154,7 @@ func AptSources(m *hardware.Machine) []AptSource {
 	perMinorURL := regexp.MustCompile(`^https://pkgs\.k8s\.io/core:/stable:/v1\.([1-9]\d?)/deb$`)
 	var list []AptSource
 	for _, file := range append([]string{"/etc/apt/sources.list"}, m.Disk().List(path.Dir(AptSourceListFile))...) {
-		if path.Ext(file) != ".list" {
+		if path.Ext(file) != ".list" || path.Dir(file) != "/etc/apt" && path.Dir(file) != path.Dir(AptSourceListFile) {
 			continue
 		}
 		text, _ := m.Disk().ReadFile(file) // a missing file lists no sources

@@ -235,17 +235,17 @@ func WriteKeyPair(m *hardware.Machine, path string, c hardware.Certificate) erro
 	if err := m.Disk().Write(path+".crt", hardware.FileBytes(c.PEM())); err != nil {
 		return err
 	}
-	return m.Disk().Write(path+".key", hardware.FileBytes(hardware.PrivateKeyPEM(c.Key)))
+	return m.Disk().WriteWithMode(path+".key", hardware.FileBytes(hardware.PrivateKeyPEM(c.Key)), hardware.PrivateFileMode)
 }
 
 // WriteServiceAccountKeys writes a new key pair for signing service account tokens. It returns hardware.ErrNoSpace if the
 // disk is full.
 func WriteServiceAccountKeys(m *hardware.Machine) error {
 	key := m.NewKey()
-	if err := m.Disk().Write(Dir+"sa.key", hardware.FileBytes(hardware.PrivateKeyPEM(key))); err != nil {
+	if err := m.Disk().WriteWithMode(Dir+"sa.key", hardware.FileBytes(hardware.PrivateKeyPEM(key)), hardware.PrivateFileMode); err != nil {
 		return err
 	}
-	return m.Disk().Write(Dir+"sa.pub", hardware.FileBytes(hardware.PublicKeyPEM(key)))
+	return m.Disk().WriteWithMode(Dir+"sa.pub", hardware.FileBytes(hardware.PublicKeyPEM(key)), hardware.PrivateFileMode)
 }
 
 // ClientIdentity returns a client certificate for a kubeconfig, signed by the CA on the machine. Use the Subject function to build subject.

@@ -105,7 +105,8 @@ func (q *request) noteChangeToDefaultRole() {
 	isUnmodeled := false
 	switch {
 	case q.Resource != api.ClusterRoles && q.Resource != api.ClusterRoleBindings:
-		isUnmodeled = q.Namespace == "kube-system" && strings.TrimPrefix(name, "system::") == "extension-apiserver-authentication-reader"
+		isUnmodeled = q.Namespace == "kube-system" && strings.TrimPrefix(name, "system::") == "extension-apiserver-authentication-reader" ||
+			(q.Namespace == "kube-system" || q.Namespace == "kube-public") && isRoleForJoining(name)
 	case name == schedulerUser, name == controllerManagerUser, name == discoveryRole, name == basicUserRole, name == publicInfoRole:
 		changed[name] = true
 	case name == "system:volume-scheduler":
@@ -121,6 +122,12 @@ func (q *request) noteChangeToDefaultRole() {
 		q.reportUnmodeled("changing the "+q.Resource.GVK.Kind+" "+name+" has no effect",
 			"a real API server refuses the requests that it no longer allows")
 	}
+}
+
+// isRoleForJoining reports whether name is that of a Role and RoleBinding with which kubeadm lets a new node read the cluster's settings.
+func isRoleForJoining(name string) bool {
+	return slices.Contains([]string{"kubeadm:bootstrap-signer-clusterinfo", "kubeadm:nodes-kubeadm-config", "kubeadm:kubeadm-certs"}, name) ||
+		strings.HasPrefix(name, "kubeadm:kubelet-config") // old releases append their version
 }
 
 // authorizeAndDispatch authorizes an authenticated request and dispatches it if it is allowed.

@@ -43,9 +43,9 @@ func (q *request) reportUnmodeled(what, realEffect string) {
 func (q *request) reportUnmodeledParts(stored, old api.Object) {
 	if q.Subresource == "resize" && !q.DryRun && stored != old {
 		const what = "resizing a pod changes only its spec"
-		const realEffect = "its quotas and LimitRanges are checked, and its kubelet resizes the containers or defers that"
+		const realEffect = "in a real cluster, its quotas and LimitRanges are checked, and its kubelet resizes the containers or defers that"
 		q.reportUnmodeled(what, realEffect)
-		q.warnings = append(q.warnings, "in ksim, "+what+"; in a real cluster, "+realEffect)
+		q.warnings = append(q.warnings, "in ksim, "+what+"; "+realEffect)
 	}
 	if q.Subresource == "ephemeralcontainers" && !q.DryRun {
 		q.reportUnmodeledEphemeralContainers(stored.(*corev1.Pod), old.(*corev1.Pod))

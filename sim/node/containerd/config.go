@@ -201,3 +201,6 @@ func flattenSettings(prefix string, table map[string]any) map[string]any {
 	}
 	return flat
 }
+
+// UsesSystemdCgroup reports whether SystemdCgroup was true in the configuration when the daemon last started.
+func (r *Runtime) UsesSystemdCgroup() bool { return r.usesSystemdCgroup }

@@ -3,6 +3,7 @@ package containerd
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -155,6 +156,19 @@ func (r *Runtime) HasImage(image string, b ContainerBehavior) bool {
 // HasPulledImage reports whether the machine has pulled an image, as opposed to having it by default.
 func (r *Runtime) HasPulledImage(image string) bool { return r.images[image] }
 
+// Images returns the full names, such as docker.io/library/nginx:latest, of the images that the machine has pulled or used, sorted.
+func (r *Runtime) Images() []string {
+	names := []string{sandboxImage}
+	for _, image := range slices.Concat(r.usedImages, slices.Sorted(maps.Keys(r.images))) {
+		names = append(names, FullImageName(image))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// sandboxImage is the image of pod sandboxes in DefaultConfig.
+const sandboxImage = "registry.k8s.io/pause:3.10.1"
+
 func (r *Runtime) imageMissing(image string, b ContainerBehavior) bool {
 	return !b.AssumedToWork && r.options.IsImageMissing != nil && r.options.IsImageMissing(image)
 }
@@ -224,6 +238,9 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config ContainerConfig) (*Contain
 		if slices.ContainsFunc(pod.containers, func(old *Container) bool { return old.Name == c.Name && old.CreatedAt.After(c.CreatedAt) }) {
 			r.machine.ReportUnmodeled("a container restarts normally although the clock was set back to before its previous run",
 				"a real kubelet sorts the runs by their creation time, and may keep treating the container as dead")
+		}
+		if !slices.Contains(r.usedImages, c.Image) {
+			r.usedImages = append(r.usedImages, c.Image)
 		}
 		c.pod = pod
 		pod.containers = append([]*Container{c}, pod.containers...)

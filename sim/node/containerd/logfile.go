@@ -43,14 +43,15 @@ func (c *Container) logDir() string {
 	return podLogsDir + c.Namespace + "_" + c.Pod + "_" + string(c.PodUID)
 }
 
-func (c *Container) logPath() string {
+// LogPath returns the path of the container's log file on its machine.
+func (c *Container) LogPath() string {
 	return fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt)
 }
 
 // ReportIfLogFileChanged raises a notice if the container's log file has been removed or overwritten. Programs that show the log call it,
 // because they read the lines from the Container, whereas the real ones read the file.
 func (c *Container) ReportIfLogFileChanged() {
-	if c.hasLogFile && !c.runtime.machine.Disk().HasLiveContent(c.logPath()) {
+	if c.hasLogFile && !c.runtime.machine.Disk().HasLiveContent(c.LogPath()) {
 		c.runtime.machine.ReportUnmodeled("removing or truncating a file in "+podLogsDir+" has no effect on kubectl logs and crictl logs",
 			"the real ones read that file")
 	}
@@ -64,7 +65,7 @@ func (c *Container) logSymlinkPath() string {
 func (c *Container) openLog() {
 	disk := c.runtime.machine.Disk()
 	// on a full disk, the log file is not created
-	c.hasLogFile = disk.WriteSync(c.logPath(), logFile{c}) == nil
+	c.hasLogFile = disk.WriteSync(c.LogPath(), logFile{c}) == nil
 	_ = disk.WriteSync(c.logSymlinkPath(), logFile{c})
 }
 
@@ -72,7 +73,7 @@ func (c *Container) openLog() {
 func (c *Container) removeLog() {
 	disk := c.runtime.machine.Disk()
 	disk.Remove(c.logSymlinkPath())
-	disk.Remove(c.logPath())
+	disk.Remove(c.LogPath())
 	if len(c.pod.containers) == 0 {
 		disk.Remove(c.logDir())
 	}

@@ -27,6 +27,8 @@ const (
 	gradualGrowthTime = 15 * time.Second
 	// minMemory is the memory usage of the smallest program, a shell. An estimate; not measured.
 	minMemory = mebibyte / 2
+	// minMemoryToStart is the lowest memory limit that Docker accepts, because the runtime needs that much to set up a container.
+	minMemoryToStart = 6 * mebibyte
 	// idleDiskUsage is the size of the writable layer of a container that writes nothing. An estimate; not measured.
 	idleDiskUsage = 24 << 10
 )
@@ -132,6 +134,8 @@ func (c *Container) claimMemory() {
 		// The default usage of most images is a guess, so exceeding the limit by that alone does not cause an OOM kill.
 		if c.process != nil || c.configuredUsage().Memory > limit || limit < minMemory {
 			c.oomTimer = c.scope.After(timeToOOM, "ContainerDied", func() { m.KillAtMemoryLimit(c, limit) })
+		} else if limit < minMemoryToStart {
+			m.ReportUnmodeled("a server runs within a memory limit of less than 6Mi", "a real one is almost always OOM-killed as it starts")
 		}
 	}
 	growth := gradualGrowthTime

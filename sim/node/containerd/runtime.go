@@ -122,8 +122,10 @@ type Runtime struct {
 	bootCount              int        // the number of the boot that the known containers belong to
 	bootScope              *sim.Scope // the boot scope whose termination signals a power loss
 	pods                   map[types.UID]*podRecord
-	podsInCreationOrder    []*podRecord // the pods, ordered by the creation of their first sandbox
-	images                 map[string]bool
+	podsInCreationOrder    []*podRecord    // the pods, ordered by the creation of their first sandbox
+	images                 map[string]bool // the images that have been pulled
+	usedImages             []string        // the images of all containers so far, whether pulled or present by default
+	usesSystemdCgroup      bool            // see UsesSystemdCgroup
 	subscriptions          []*podChangeSubscription
 	changeCount            uint64
 	hasOpenedMetadataStore bool // the metadata store was on the disk when the daemon started
@@ -191,6 +193,7 @@ func (r *Runtime) Main(p *hardware.Process, argv []string) {
 			return
 		}
 	}
+	r.usesSystemdCgroup = config.systemdCgroup || !r.options.ReadsConfigFiles
 	// bbolt initializes an empty file, and refuses any other that is not a database (plugins/metadata/plugin.go, v2.1).
 	if text, err := r.machine.Disk().ReadFile(metadataStorePath); err == nil && len(text) == 0 {
 		r.machine.Disk().Remove(metadataStorePath)
@@ -284,7 +287,7 @@ func (r *Runtime) recoverState() {
 	if !disk.Exists(metadataStorePath) {
 		r.pods = map[types.UID]*podRecord{}
 		r.podsInCreationOrder = nil
-		r.images = map[string]bool{}
+		r.images, r.usedImages = map[string]bool{}, nil
 		// on a full disk, the state is simply reset again at the next start
 		_ = disk.WriteFileSync(metadataStorePath, []byte(metadataStoreContent))
 		r.markChanged()

@@ -68,6 +68,7 @@ func (c *config) ensureSelfSigned(m *hardware.Machine, pair *hardware.KeyPairFil
 		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(365*24*time.Hour - time.Hour)}
 	own := hardware.Certificate{Subject: fmt.Sprintf("%s@%d", c.nodeName, now.Unix()), Key: m.NewKey(), Usage: hardware.ServerAuth,
 		AltNames: []string{c.nodeName}, NotBefore: ca.NotBefore, NotAfter: ca.NotAfter}
+	defer m.Disk().SetMode(pair.KeyFile, hardware.PrivateFileMode)
 	return cmp.Or(m.Disk().WriteSync(pair.CertFile, hardware.FileBytes(hardware.Certificates{ca.Sign(own), ca.Sign(ca)}.PEM())),
 		m.Disk().WriteSync(pair.KeyFile, hardware.FileBytes(hardware.PrivateKeyPEM(own.Key))))
 }

@@ -22,7 +22,7 @@ import (
 
 // Models the files in volumes (pkg/volume/configmap, secret, downwardapi and projected, v1.36): each pod sync updates
 // them, except for those mounted with subPath. For an add-on or an unknown image in which no command has run yet, refreshSkippedVolumes
-// does this instead, about as often. Leaves out: file owners, modes other than the executable bit, the ..data symlinks, and the expiry of
+// does this instead, about as often. Leaves out: file owners, the permissions that fsGroup adds, the ..data symlinks, and the expiry of
 // tokens.
 
 // podDir returns the host directory for a pod's files (pkg/kubelet/kubelet_getters.go).
@@ -159,15 +159,15 @@ func (kl *Kubelet) mountMemoryVolume(v *corev1.EmptyDirVolumeSource, dir string)
 
 // volumeFile is a file that the kubelet writes into a volume.
 type volumeFile struct {
-	text       string
-	executable bool
+	text string
+	mode hardware.FileMode
 }
 
 // volumeFiles maps the relative paths in a volume to their files.
 type volumeFiles map[string]volumeFile
 
 func (files volumeFiles) add(name, text string, mode, otherwise *int32) {
-	files[path.Clean(name)] = volumeFile{text, ptr.Deref(mode, ptr.Deref(otherwise, 0))&0o111 != 0}
+	files[path.Clean(name)] = volumeFile{text, hardware.FileMode(ptr.Deref(mode, ptr.Deref(otherwise, corev1.ConfigMapVolumeSourceDefaultMode)))}
 }
 
 // addKeys adds a file for each key of a ConfigMap or Secret that items lists, or for all keys if items is empty. If two items
@@ -265,7 +265,7 @@ func (kl *Kubelet) writeVolume(pod *corev1.Pod, v *corev1.Volume, subPath, dir s
 		if err := disk.WriteFile(at, []byte(files[name].text)); err != nil {
 			return err
 		}
-		disk.SetExecutable(at, files[name].executable)
+		disk.SetMode(at, files[name].mode)
 	}
 	for _, at := range stale {
 		disk.Remove(at)

@@ -73,5 +73,5 @@ func TestLastItemWinsAPathInAVolume(t *testing.T) {
 	}
 	files := volumeFiles{}
 	files.addKeys(data, items, nil)
-	assert.Equal(t, volumeFiles{"file": {text: "j"}}, files)
+	assert.Equal(t, volumeFiles{"file": {text: "j", mode: 0o644}}, files)
 }

@@ -107,9 +107,10 @@ func (m *Manager) readUnitFile(name string) (*unitFile, error) {
 // file with the same name.
 func (m *Manager) DropIns(name string) (files []string) {
 	for _, dir := range unitSearchPath {
-		for _, file := range m.machine.Disk().List(dir + "/" + name + ".service.d") {
+		dir += "/" + name + ".service.d"
+		for _, file := range m.machine.Disk().List(dir) {
 			overridden := slices.ContainsFunc(files, func(own string) bool { return path.Base(own) == path.Base(file) })
-			if path.Ext(file) == ".conf" && !overridden {
+			if path.Dir(file) == dir && path.Ext(file) == ".conf" && !overridden {
 				files = append(files, file)
 			}
 		}

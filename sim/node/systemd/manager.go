@@ -63,9 +63,10 @@ type service struct {
 	recentStartTimes []sim.Time // the start times within the start limit interval
 	restarts         int
 	status           hardware.ExitStatus
-	stateChangedAt   sim.Time // when the current state was entered; 0 if unchanged since power-on
-	shouldRun        bool     // false if an administrator stopped the service
-	isStartQueued    bool     // start the service again once it has stopped
+	stateChangedAt   sim.Time          // when the current state was entered; 0 if unchanged since power-on
+	shouldRun        bool              // false if an administrator stopped the service
+	isStartQueued    bool              // start the service again once it has stopped
+	startPost        *hardware.Process // the ExecStartPost command that the start of a daemon is waiting for, or nil
 	stopCallbacks    []func()
 	loadErr          error // why the service cannot be started, or nil; the file field keeps the last unit file that could be read
 	environment      map[string]string
@@ -225,7 +226,7 @@ func (m *Manager) AfterStart(name string, done func(failure string)) {
 		done("")
 	case u.state == StateDeactivating && u.isStartQueued:
 		u.stopCallbacks = append(u.stopCallbacks, func() { m.AfterStart(name, done) })
-	case u.state == StateActivating && u.process != nil:
+	case u.state == StateActivating && u.process != nil, u.startPost != nil:
 		u.startCallbacks = append(u.startCallbacks, done)
 	default:
 		done(u.startFailure)
@@ -244,7 +245,7 @@ func (m *Manager) ResetFailed(name string) {
 // it is called once the process has exited. It cancels a start that waits for the service to stop, as a stop job replaces a start or
 // restart job in systemd.
 func (m *Manager) Stop(name string, done func()) error {
-	if u := m.loadedServices[name]; u != nil && (u.isStartQueued || u.state == StateActivating && u.process != nil) {
+	if u := m.loadedServices[name]; u != nil && (u.isStartQueued || u.startPost != nil || u.state == StateActivating && u.process != nil) {
 		u.startFailure = StartCanceled
 	}
 	return m.stop(name, done)
@@ -272,7 +273,7 @@ func (m *Manager) stop(name string, done func()) error {
 		return nil
 	}
 	commands := u.file.execStop
-	if u.state != StateActive { // ExecStop runs only if the service started successfully
+	if u.abortStartPost() || u.state != StateActive { // ExecStop runs only if the service started successfully
 		commands = nil
 	}
 	m.setState(u, StateDeactivating)
@@ -344,8 +345,7 @@ func firstLine(text string) string {
 // window. An estimate; not measured.
 const inhibitorReleaseDelay = 100 * time.Millisecond
 
-// shutdown stops all of the machine's processes with SIGTERM. It calls done when they have exited or the default stop
-// timeout has expired.
+// shutdown runs the ExecStop commands of the active services, and then stops all of the machine's processes. It calls done when that is over.
 func (m *Manager) shutdown(done func()) {
 	if d := m.inhibitor; d != nil && d.process.Alive() && d.maxDelay > 0 {
 		m.inhibitor = nil
@@ -362,14 +362,54 @@ func (m *Manager) shutdown(done func()) {
 	for _, name := range m.loadOrder {
 		m.loadedServices[name].restartTimer.Stop()
 	}
-	scope := m.machine.Scope()
-	finished := false
-	finish := func() {
-		if !finished {
-			finished = true
-			done()
+	m.runStopCommands(func() { m.terminateAll(done) })
+}
+
+// shutdownJobTimeout is how long systemd waits for the services before it forces a shutdown (JobTimeoutSec of reboot.target).
+const shutdownJobTimeout = 30 * time.Minute
+
+// runStopCommands runs the ExecStop commands of all active services in parallel. It calls done when they are over, or after
+// shutdownJobTimeout.
+func (m *Manager) runStopCommands(done func()) {
+	var stopping []*service
+	for _, name := range m.loadOrder {
+		if u := m.loadedServices[name]; u.state == StateActive && len(u.file.execStop) > 0 {
+			stopping = append(stopping, u)
 		}
 	}
+	left := len(stopping)
+	if left == 0 {
+		done()
+		return
+	}
+	finish := onlyOnce(done)
+	m.machine.Scope().After(shutdownJobTimeout, "JobTimeoutSec", finish)
+	for _, u := range stopping {
+		m.runControlCommands(u, u.file.execStop, func() {
+			left--
+			if left == 0 {
+				finish()
+			}
+		})
+	}
+}
+
+// onlyOnce returns a function that calls fn the first time, and does nothing afterward.
+func onlyOnce(fn func()) func() {
+	wasCalled := false
+	return func() {
+		if !wasCalled {
+			wasCalled = true
+			fn()
+		}
+	}
+}
+
+// terminateAll stops all of the machine's processes with SIGTERM. It calls done when they have exited or the default stop timeout has
+// expired.
+func (m *Manager) terminateAll(done func()) {
+	scope := m.machine.Scope()
+	finish := onlyOnce(done)
 	running := append([]*hardware.Process(nil), m.machine.Processes()...)
 	left := len(running)
 	if left == 0 {

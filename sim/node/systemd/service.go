@@ -85,6 +85,10 @@ func (m *Manager) runStep(u *service) {
 	u.argv = m.expandCommand(u, u.startSteps[u.currentStepIndex])
 	u.executable = m.readExecutable(u.argv[0])
 	isDaemon := !u.file.oneshot && u.currentStepIndex == len(u.startSteps)-1
+	if isDaemon && u.file.awaitsExec {
+		_, err := m.resolveExecutable(m.findExecutable(u.argv[0]))
+		isDaemon = err == nil // otherwise its exit fails the start, like that of an ExecStartPre command
+	}
 	if isDaemon {
 		m.setState(u, StateActive)
 	} else {
@@ -96,22 +100,64 @@ func (m *Manager) runStep(u *service) {
 	u.process.Wait(m.machine.Scope(), func(status hardware.ExitStatus) { m.handleExit(u, status) })
 	if isDaemon {
 		m.logEvent(eventStarted, u, 0)
-		m.finishStart(u)
-		m.runControlCommands(u, u.file.execStartPost, func() {})
+		m.runStartPost(u, u.file.execStartPost)
 	}
 }
 
-// spawn starts one of a service's commands.
-func (m *Manager) spawn(u *service, argv []string) *hardware.Process {
-	file := argv[0]
-	if !path.IsAbs(file) {
+// runStartPost runs ExecStartPost commands one after another beside a daemon's main process, and then ends the start. If one of them
+// fails, so does the service.
+func (m *Manager) runStartPost(u *service, commands []command) {
+	u.startPost = nil
+	if len(commands) == 0 {
+		m.finishStart(u)
+		return
+	}
+	p := m.spawn(u, m.expandCommand(u, commands[0]))
+	u.startPost = p
+	var timeout sim.Timer
+	if !u.file.hasUnlimitedStart {
+		timeout = m.machine.Scope().After(defaultStartTimeout, "TimeoutStartSec", func() { p.Signal(hardware.SIGKILL) })
+	}
+	p.Wait(m.machine.Scope(), func(status hardware.ExitStatus) {
+		timeout.Stop()
+		switch {
+		case u.startPost != p: // the start has been aborted
+		case status.Code == 0 || commands[0].ignoresFailure:
+			m.runStartPost(u, commands[1:])
+		default:
+			m.logText(u.name, u.name+".service: Control process exited, "+ExitText(status.Code))
+			u.process.Exit(status.Code, "ExecStartPost failed")
+		}
+	})
+}
+
+// abortStartPost kills the service's ExecStartPost command, and reports whether the start was still waiting for one.
+func (u *service) abortStartPost() bool {
+	p := u.startPost
+	u.startPost = nil
+	if p != nil && p.Alive() {
+		p.Signal(hardware.SIGKILL)
+	}
+	return p != nil
+}
+
+// findExecutable returns the path of the file that a command's first word names.
+func (m *Manager) findExecutable(name string) string {
+	file := name
+	if !path.IsAbs(name) {
 		for _, dir := range []string{"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/"} {
-			file = dir + argv[0]
+			file = dir + name
 			if m.machine.Disk().Exists(file) {
 				break
 			}
 		}
 	}
+	return file
+}
+
+// spawn starts one of a service's commands.
+func (m *Manager) spawn(u *service, argv []string) *hardware.Process {
+	file := m.findExecutable(argv[0])
 	program, err := m.resolveExecutable(file)
 	dir := u.file.workingDirectory
 	p := m.machine.StartProcess(path.Base(file), func(p *hardware.Process) {
@@ -142,7 +188,7 @@ func (m *Manager) spawn(u *service, argv []string) *hardware.Process {
 	return p
 }
 
-// runControlCommands runs commands one after another beside the service's main process, and then calls done.
+// runControlCommands runs ExecStop commands one after another beside the service's main process, and then calls done.
 func (m *Manager) runControlCommands(u *service, commands []command, done func()) {
 	if len(commands) == 0 {
 		done()
@@ -157,9 +203,6 @@ func (m *Manager) runControlCommands(u *service, commands []command, done func()
 			return
 		}
 		m.logText(u.name, u.name+".service: Control process exited, "+ExitText(status.Code))
-		if u.state == StateActive && u.process != nil { // ExecStartPost has failed, and the service with it
-			u.process.Exit(status.Code, "ExecStartPost failed")
-		}
 		done()
 	})
 }
@@ -208,6 +251,7 @@ func (m *Manager) finishStop(u *service) {
 // handleExit records the exit of a service's process, and runs the next command or applies the restart policy.
 func (m *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	u.process, u.status = nil, status
+	wasInStartPost := u.abortStartPost()
 	m.onChange()
 	if u.state == StateDeactivating || !u.shouldRun || m.shuttingDown {
 		m.finishStop(u)
@@ -222,6 +266,7 @@ func (m *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	}
 	if clean {
 		m.logEvent(eventDeactivated, u, 0)
+		m.finishStart(u)
 		m.applyRestartPolicy(u, 0)
 		return
 	}
@@ -234,7 +279,7 @@ func (m *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	m.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "ServiceExited",
 		Object:  "service/" + m.machine.Name + "/" + u.name,
 		Message: fmt.Sprintf("%s.service: main process exited with status %d: %s", u.name, status.Code, firstLine(status.Reason))})
-	if starting {
+	if starting || wasInStartPost {
 		m.failStart(u, "the control process exited with error code")
 	}
 	m.applyRestartPolicy(u, status.Code)

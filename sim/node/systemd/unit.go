@@ -18,6 +18,9 @@ import (
 // defaultStopTimeout is DefaultTimeoutStopSec (systemd-system.conf(5)).
 const defaultStopTimeout = 90 * time.Second
 
+// defaultStartTimeout is DefaultTimeoutStartSec. ksim applies it only to the ExecStartPost commands of a daemon.
+const defaultStartTimeout = 90 * time.Second
+
 // forever is the time span "infinity".
 const forever = 100 * 365 * 24 * time.Hour
 
@@ -27,9 +30,11 @@ type unitFile struct {
 	description                                      string
 	execStartPre, execStart, execStartPost, execStop []command
 	oneshot, remainAfterExit                         bool
+	awaitsExec                                       bool   // the start fails if the main command cannot be executed
 	restart                                          string // the restart policy, such as no, always or on-failure
 	restartAfter                                     time.Duration
 	timeoutStop                                      time.Duration
+	hasUnlimitedStart                                bool // TimeoutStartSec is 0 or infinity
 	startLimitBurst                                  int
 	startLimitInterval                               time.Duration
 	environments                                     []string
@@ -186,6 +191,7 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 			return true, errInvalidValue
 		}
 		f.oneshot = value == "oneshot"
+		f.awaitsExec = value == "exec" || strings.HasPrefix(value, "notify")
 		return value != "forking" && value != "dbus", nil
 	case "RemainAfterExit":
 		f.remainAfterExit = slices.Contains([]string{"1", "yes", "y", "true", "t", "on"}, strings.ToLower(value))
@@ -206,11 +212,19 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 		f.restart = value
 	case "RestartSec":
 		return true, parseTimeSpan(value, &f.restartAfter)
-	case "TimeoutStopSec", "TimeoutSec":
+	case "TimeoutStopSec":
 		err = parseTimeSpan(value, &f.timeoutStop)
 		if f.timeoutStop == 0 {
 			f.timeoutStop = forever
 		}
+	case "TimeoutStartSec":
+		f.hasUnlimitedStart = value == "0" || value == "infinity"
+		return f.hasUnlimitedStart, nil
+	case "TimeoutSec":
+		if _, err := f.set("TimeoutStopSec", value); err != nil {
+			return true, err
+		}
+		return f.set("TimeoutStartSec", value)
 	case "StartLimitInterval", "StartLimitIntervalSec":
 		return true, parseTimeSpan(value, &f.startLimitInterval)
 	case "StartLimitBurst":
@@ -250,8 +264,6 @@ func isIgnorableSetting(key, value string) bool {
 		return value == "root"
 	case "StandardOutput", "StandardError":
 		return strings.HasPrefix(value, "journal")
-	case "TimeoutStartSec":
-		return value == "0" || value == "infinity"
 	case "OOMScoreAdjust": // the OOM killer does not choose services
 		return strings.HasPrefix(value, "-")
 	case "LimitNOFILE", "LimitNPROC", "LimitCORE", "TasksMax":

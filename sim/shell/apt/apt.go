@@ -1,7 +1,6 @@
 package apt
 
 import (
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -72,6 +71,9 @@ func aptGet(c *programCall) int {
 	}
 	switch words[0] {
 	case "update":
+		if len(words) > 1 {
+			return c.Failf(exitFailed, "E: The update command takes no arguments")
+		}
 		return aptGetUpdate(c)
 	case "install", "upgrade":
 		return (&transaction{programCall: c, isUpgradeCommand: words[0] == "upgrade", assumeYes: yes, allowHeld: changeHeld,
@@ -214,12 +216,24 @@ func (t *transaction) findInstalled(name string) *packages.Package {
 // preinstalledPackages are Ubuntu packages that guides install, but whose programs every simulated machine already has.
 var preinstalledPackages = []string{"apt-transport-https", "ca-certificates", "curl", "gnupg", "gpg", "jq", "wget"}
 
+// reportIfUnlisted gives a notice if a real machine would have the package, which ksim's package database lacks.
+func reportIfUnlisted(c *programCall, name string) {
+	if slices.Contains(preinstalledPackages, name) || slices.Contains(unlistedPackages, name) {
+		c.Env.Machine.ReportUnmodeled("apt and dpkg do not know the package "+name, "on a real machine it may be installed or available")
+	}
+}
+
+// unlistedPackages are the packages of the other programs that simulated machines may run.
+var unlistedPackages = []string{"containerd", "containerd.io", "runc", "cri-tools", "kubernetes-cni", "haproxy", "keepalived", "nginx"}
+
 // addPackageRequest adds one package request to the transaction. It returns a nonzero exit status if the request cannot be
 // satisfied.
 func (t *transaction) addPackageRequest(request string) int {
 	name, version, given := strings.Cut(request, "=")
 	found := candidateVersion(t.Env.Machine, name)
 	switch {
+	case slices.Contains(preinstalledPackages, name) && given:
+		return t.Refusef(exitFailed, "E: The versions of %s are not modelled by ksim", name)
 	case slices.Contains(preinstalledPackages, name):
 		t.Printf("%s is already the newest version.\n", name)
 		return 0
@@ -310,37 +324,52 @@ func aptMark(c *programCall) int {
 	}
 	list := packages.Installed(c.Env.Machine)
 	verb, names := c.Args[1], c.Args[2:]
-	if verb == "showhold" {
+	switch {
+	case verb == "showhold" || verb == "showholds":
 		for _, p := range list {
-			if p.Held {
+			if p.Held && matchesAnyPattern(names, p.Name) {
 				c.Printf("%s\n", p.Name)
 			}
 		}
 		return 0
+	case verb != "hold" && verb != "unhold":
+		return c.Refusef(exitFailed, "E: Invalid operation %s (or not modelled by ksim)", verb)
+	case len(names) == 0:
+		return c.Failf(exitFailed, "E: No packages found")
 	}
-	if verb != "hold" && verb != "unhold" {
-		return c.Failf(exitFailed, "E: Invalid operation %s", verb)
-	}
+	status := 0
 	for _, name := range names {
-		i := slices.IndexFunc(list, func(p packages.Package) bool { return p.Name == name })
-		switch {
-		case i < 0:
-			return c.Failf(exitFailed, "E: Unable to locate package %s", name)
-		case list[i].Held && verb == "hold":
-			c.Printf("%s was already set on hold.\n", name)
-		case !list[i].Held && verb == "unhold":
-			c.Printf("%s was already not on hold.\n", name)
-		case verb == "hold":
-			c.Printf("%s set on hold.\n", name)
-		default:
-			c.Printf("Canceled hold on %s.\n", name)
+		found := false
+		for i := range list {
+			if matchesAnyPattern([]string{name}, list[i].Name) {
+				found = true
+				setHold(c, &list[i], verb == "hold")
+			}
 		}
-		list[i].Held = verb == "hold"
+		if !found { // the other packages are still marked
+			reportIfUnlisted(c, name)
+			status = c.Failf(exitFailed, "E: Unable to locate package %s", name)
+		}
 	}
 	if packages.WriteDpkgStatus(c.Env.Machine, list) != nil {
 		return c.Failf(exitFailed, "E: Executing dpkg failed. No space left on device?")
 	}
-	return 0
+	return status
+}
+
+// setHold sets or cancels the hold on a package, and says so.
+func setHold(c *programCall, p *packages.Package, hold bool) {
+	switch {
+	case p.Held && hold:
+		c.Printf("%s was already set on hold.\n", p.Name)
+	case !p.Held && !hold:
+		c.Printf("%s was already not on hold.\n", p.Name)
+	case hold:
+		c.Printf("%s set on hold.\n", p.Name)
+	default:
+		c.Printf("Canceled hold on %s.\n", p.Name)
+	}
+	p.Held = hold
 }
 
 // dpkg implements dpkg -l, which lists installed packages (dpkg-query 1.22).
@@ -366,6 +395,7 @@ func dpkg(c *programCall) int {
 	status := 0
 	for _, name := range c.Args[2:] {
 		if !slices.ContainsFunc(installed, func(p packages.Package) bool { return matchesAnyPattern([]string{name}, p.Name) }) {
+			reportIfUnlisted(c, name)
 			status = c.Failf(1, "dpkg-query: no packages found matching %s", name)
 		}
 	}
@@ -374,10 +404,7 @@ func dpkg(c *programCall) int {
 
 // matchesAnyPattern reports whether there are no glob patterns, or one of them matches a package's name.
 func matchesAnyPattern(patterns []string, name string) bool {
-	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool {
-		matches, _ := path.Match(pattern, name) // an invalid pattern matches nothing
-		return matches
-	})
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool { return program.MatchGlob(pattern, name) })
 }
 
 // packageDescription returns the summary of a package from pkgs.k8s.io, as dpkg -l shows it.

@@ -103,6 +103,7 @@ func aptCache(c *programCall) int {
 		installed := installedVersion(m, name)
 		switch {
 		case newest == "":
+			reportIfUnlisted(c, name)
 			c.Failf(0, "N: Unable to locate package %s", name)
 		case c.Args[1] == "policy" && installed == "":
 			c.Printf("%s:\n  Installed: (none)\n  Candidate: %s\n", name, newest)

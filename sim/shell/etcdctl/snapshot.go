@@ -108,7 +108,7 @@ func (c *invocation) saveSnapshot(s *clientSpec, name string, within time.Durati
 	if !c.Env.IsDir(path.Dir(part)) {
 		return "", fmt.Errorf("could not open %s.part (open %s.part: %w)", name, name, hardware.ErrNotExist)
 	}
-	if err := c.Env.Machine.Disk().WriteFile(part, nil); err != nil {
+	if err := c.Env.Machine.Disk().WriteWithMode(part, hardware.FileBytes(nil), hardware.PrivateFileMode); err != nil {
 		return "", fmt.Errorf("could not open %s.part (open %s.part: %w)", name, name, err)
 	}
 	version, err = c.receiveSnapshot(client, s, name, within)

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -19,16 +20,25 @@ type archive struct {
 }
 
 type archiveMember struct {
-	path       string
-	content    hardware.FileContent // nil for a directory
-	executable bool
+	path    string               // without a final slash
+	content hardware.FileContent // nil for a directory, and a hardware.Symlink for a symbolic link
+	mode    hardware.FileMode
+}
+
+// name returns the member's name in the archive, which for a directory ends with a slash.
+func (m archiveMember) name() string {
+	if m.content == nil {
+		return m.path + "/"
+	}
+	return m.path
 }
 
 // hasOpaqueContent reports whether ksim stores the member's content as a Go value instead of bytes, as it does for an etcd snapshot. Such a
 // member cannot be written in the real tar format.
 func (m archiveMember) hasOpaqueContent() bool {
-	_, ok := hardware.FileBytesOf(m.content)
-	return !ok
+	_, isLink := m.content.(hardware.Symlink)
+	_, hasBytes := hardware.FileBytesOf(m.content)
+	return m.content != nil && !isLink && !hasBytes
 }
 
 // Size returns the archive's size in bytes, assuming that compression shrinks binaries to a third.
@@ -50,13 +60,13 @@ func (a *archive) Fingerprint() string {
 	var text strings.Builder
 	fmt.Fprintln(&text, "tar", a.uncompressed)
 	for _, m := range a.members {
-		fmt.Fprintf(&text, "%q %t %q\n", m.path, m.executable, hardware.Fingerprint(m.content))
+		fmt.Fprintf(&text, "%q %s %q\n", m.path, m.mode, hardware.Fingerprint(m.content))
 	}
 	return text.String()
 }
 
 // Models tar (GNU tar 1.35) creating, listing and unpacking archives. An archive written to a pipe has the real tar
-// format. Leaves out: owners, links, timestamps, and permissions other than execute.
+// format. Leaves out: owners, hard links and timestamps.
 func tar(c *programCall) int {
 	const exitFatal = 2
 	args := append([]string(nil), c.Args[1:]...)
@@ -120,7 +130,7 @@ func tar(c *programCall) int {
 	}
 	return a.forEachMember(c, f.Args(), func(m archiveMember) error {
 		if *list || *verbose {
-			c.Printf("%s\n", m.path)
+			c.Printf("%s\n", m.name())
 		}
 		parts := strings.Split(m.path, "/")
 		if *list || len(parts) <= *strip {
@@ -130,10 +140,13 @@ func tar(c *programCall) int {
 		if m.content != nil && c.Env.IsDir(c.Env.PathOnMachine(name)) {
 			return errors.New("Cannot open: File exists")
 		}
-		if err := c.Env.CheckWrite(name); err != nil {
+		if err := c.Env.CheckUnlink(name); err != nil {
+			if c.Env.IsDir(c.Env.PathOnMachine(name)) {
+				return nil // a read-only directory may hold a mount that is writable
+			}
 			return fmt.Errorf("Cannot open: %w", err)
 		}
-		if extractFile(c, name, m.content, m.executable) != nil {
+		if m.extract(c, name) != nil {
 			return errors.New("Cannot write: No space left on device")
 		}
 		return nil
@@ -150,31 +163,17 @@ func createArchive(c *programCall, names []string, dir string, store func(*archi
 	newArchive := &archive{}
 	status := 0
 	stripped := false
-	disk := c.Env.Machine.Disk()
 	for _, name := range names {
-		full := c.Env.PathOnMachine(name)
+		file := name
 		if name != "" && !path.IsAbs(name) {
-			full = c.Env.PathOnMachine(path.Join(dir, name))
+			file = path.Join(dir, name)
 		}
 		if path.IsAbs(name) && !stripped {
 			stripped = true
 			c.Failf(0, "tar: Removing leading `/' from member names")
 		}
-		members := []string{full}
-		if c.Env.IsDir(full) {
-			members = disk.List(full)
-		} else if !disk.Exists(full) {
+		if !newArchive.add(c, file, cmp.Or(strings.Trim(name, "/"), ".")) {
 			status = c.Failf(exitFatal, "tar: %s: Cannot stat: No such file or directory", name)
-			continue
-		}
-		for _, at := range members {
-			content, err := disk.Read(at)
-			if err != nil {
-				continue // skip unreadable files, such as a log that is being written
-			}
-			member := archiveMember{strings.TrimPrefix(path.Clean(name), "/") + strings.TrimPrefix(at, full), content,
-				disk.IsExecutable(at)}
-			newArchive.members = append(newArchive.members, member)
 		}
 	}
 	if err := store(newArchive); err != nil {
@@ -186,6 +185,27 @@ func createArchive(c *programCall, names []string, dir string, store func(*archi
 	return status
 }
 
+// add adds a file, or a directory with everything in it, under the name memberPath. It returns false if there is no such file.
+func (a *archive) add(c *programCall, file, memberPath string) bool {
+	disk, full := c.Env.Machine.Disk(), c.Env.PathOnMachine(file)
+	if target, isLink := disk.Readlink(full); isLink {
+		a.members = append(a.members, archiveMember{memberPath, hardware.Symlink{Target: target}, 0o777})
+		return true
+	}
+	if content, err := disk.Read(full); err == nil {
+		a.members = append(a.members, archiveMember{memberPath, content, disk.Mode(full)})
+		return true
+	}
+	if !c.Env.IsDir(full) {
+		return false
+	}
+	a.members = append(a.members, archiveMember{memberPath, nil, disk.Mode(full)})
+	for _, entry := range disk.DirEntries(full) {
+		a.add(c, path.Join(file, entry), memberPath+"/"+entry)
+	}
+	return true
+}
+
 // writeToFile writes the archive to a file, or to standard output if file is "-".
 func (a *archive) writeToFile(c *programCall, file string, verbose, zipped bool) error {
 	a.uncompressed = !zipped
@@ -194,7 +214,7 @@ func (a *archive) writeToFile(c *programCall, file string, verbose, zipped bool)
 		names = c.Stderr
 	}
 	for i := 0; verbose && i < len(a.members); i++ {
-		fmt.Fprintln(names, a.members[i].path)
+		fmt.Fprintln(names, a.members[i].name())
 	}
 	switch {
 	case file != "-" && c.Env.CheckWrite(file) != nil:
@@ -218,7 +238,7 @@ func (a *archive) forEachMember(c *programCall, wanted []string, do func(archive
 	for _, m := range a.members {
 		take := len(wanted) == 0
 		for _, name := range wanted {
-			if m.path == name || strings.HasPrefix(m.path, strings.TrimSuffix(name, "/")+"/") {
+			if m.path == name || strings.HasPrefix(m.name(), strings.TrimSuffix(name, "/")+"/") {
 				take, found[name] = true, true
 			}
 		}
@@ -237,19 +257,19 @@ func (a *archive) forEachMember(c *programCall, wanted []string, do func(archive
 	return 0
 }
 
-// extractFile replaces the named file with content, or creates a directory if content is nil. It returns
-// hardware.ErrNoSpace if the disk is full.
-func extractFile(c *programCall, name string, content hardware.FileContent, executable bool) error {
-	disk := c.Env.Machine.Disk()
-	full := c.Env.PathOnMachine(name)
-	if content == nil {
+// extract writes the member to the named file, replacing any file there. It returns hardware.ErrNoSpace if the disk is full.
+func (m archiveMember) extract(c *programCall, name string) error {
+	disk, full := c.Env.Machine.Disk(), c.Env.PathOnMachine(name)
+	if disk.IsFile(full) {
+		disk.Remove(full)
+	}
+	switch content := m.content.(type) {
+	case nil:
 		disk.MakeDir(full)
+		disk.SetMode(full, m.mode)
 		return nil
+	case hardware.Symlink:
+		return disk.WriteSymlink(full, c.Env.NewSymlink(name, content.Target))
 	}
-	disk.Remove(full)
-	if err := disk.Write(full, content); err != nil {
-		return err
-	}
-	disk.SetExecutable(full, executable)
-	return nil
+	return disk.WriteWithMode(full, m.content, m.mode)
 }

@@ -3,11 +3,13 @@ package fetch
 import (
 	ustar "archive/tar"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 	"path"
+	"strings"
 	"time"
 
 	"ksim/sim"
@@ -25,13 +27,16 @@ func (a *archive) encode(to io.Writer, zipped bool, now time.Time) error {
 	var all bytes.Buffer // writes to a buffer cannot fail, so their errors are ignored below
 	w := ustar.NewWriter(&all)
 	for _, m := range a.members {
-		data, ok := hardware.FileBytesOf(m.content)
-		if !ok {
+		if m.hasOpaqueContent() {
 			return fmt.Errorf("%s: the bytes of this file are %w", m.path, errNotModeled)
 		}
-		header := &ustar.Header{Name: m.path, Size: int64(len(data)), Mode: 0o644, ModTime: now}
-		if m.executable {
-			header.Mode = 0o755
+		data, _ := hardware.FileBytesOf(m.content) // directories and links have none
+		header := &ustar.Header{Name: m.name(), Size: int64(len(data)), Mode: int64(m.mode), ModTime: now}
+		switch content := m.content.(type) {
+		case nil:
+			header.Typeflag = ustar.TypeDir
+		case hardware.Symlink:
+			header.Typeflag, header.Linkname = ustar.TypeSymlink, content.Target
 		}
 		if err := w.WriteHeader(header); err != nil {
 			return err
@@ -64,7 +69,10 @@ func decodeArchive(data []byte) (*archive, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		m := archiveMember{path: path.Clean("/" + header.Name)[1:], executable: header.Mode&0o100 != 0}
+		m := archiveMember{path: cmp.Or(path.Clean("/" + header.Name)[1:], "."), mode: hardware.FileMode(header.Mode & 0o7777)}
+		if strings.HasPrefix(header.Name, "./") && m.path != "." { // it counts for --strip-components
+			m.path = "./" + m.path
+		}
 		size += header.Size
 		switch {
 		case header.Size > maxArchiveSize || size > maxArchiveSize:
@@ -75,8 +83,10 @@ func decodeArchive(data []byte) (*archive, error) {
 			if err != nil {
 				return nil, err
 			}
+		case header.Typeflag == ustar.TypeSymlink:
+			m.content = hardware.Symlink{Target: header.Linkname}
 		case header.Typeflag != ustar.TypeDir:
-			return nil, fmt.Errorf("%s: links and devices are %w", header.Name, errNotModeled)
+			return nil, fmt.Errorf("%s: hard links and devices are %w", header.Name, errNotModeled)
 		}
 		a.members = append(a.members, m)
 	}

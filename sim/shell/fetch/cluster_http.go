@@ -84,6 +84,9 @@ var errNotTLS = errors.New("wrong version number")
 func resolveClusterAddresses(c *programCall, u *url.URL) (addresses []string, inside bool) {
 	c.Env.Budget.ThrottleRequest(c.Proc)
 	name := u.Hostname()
+	if slices.Contains(publicNameServers, name) {
+		ReportIfOutsideSimulation(c, name)
+	}
 	if c.Env.ContainerToHostPath != nil {
 		addresses, err := ResolveAddresses(c, name)
 		return addresses, err == nil

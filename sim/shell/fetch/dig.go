@@ -103,6 +103,7 @@ func nslookup(c *programCall) int {
 func printRecord(c *programCall, asked string, found dnsAnswer) int {
 	switch {
 	case found.name == "":
+		ReportIfOutsideSimulation(c, asked)
 		c.Printf("** server can't find %s: NXDOMAIN\n\n", asked)
 		return 1
 	case strings.HasSuffix(found.name, ".in-addr.arpa"):
@@ -185,6 +186,9 @@ func dig(c *programCall) int {
 	found, ok := d.findWithRetries(d.name, d.tries)
 	if !ok {
 		return noReply
+	}
+	if found.name == "" {
+		ReportIfOutsideSimulation(c, d.name)
 	}
 	var answers []string
 	add := func(name, kind, value string) {

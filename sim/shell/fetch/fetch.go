@@ -60,6 +60,7 @@ func download(c *programCall, address string, follow bool) (a internetResponse, 
 		var known bool
 		a, known = fetchReleaseURL(parsed)
 		if !known {
+			ReportIfOutsideSimulation(c, parsed.Hostname())
 			return a, 0, errors.New(parsed.Hostname())
 		}
 		if a.location == "" || !follow {

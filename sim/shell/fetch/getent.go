@@ -35,6 +35,7 @@ func getent(c *programCall) int {
 			name = lookUpName(c, key)
 		}
 		if len(addresses) == 0 || name == "" {
+			ReportIfOutsideSimulation(c, key)
 			status = getentExitNotFound
 			continue
 		}

@@ -210,7 +210,7 @@ func (g *gzipRun) convert(name string, content hardware.FileContent, target stri
 	case disk.Write(to, result) != nil:
 		return g.Failf(gzipExitError, "\ngzip: %s: No space left on device", target)
 	default:
-		disk.SetExecutable(to, disk.IsExecutable(from))
+		disk.SetMode(to, disk.Mode(from))
 		outcome = " -- created " + target
 		if !g.keep {
 			disk.Remove(from)

@@ -110,7 +110,7 @@ func kubernetesReleaseFile(path string) hardware.FileContent {
 		a := &archive{}
 		for _, name := range names {
 			a.members = append(a.members, archiveMember{"kubernetes/" + match[2] + "/bin/" + name,
-				&packages.Binary{Name: name, Release: release}, true})
+				&packages.Binary{Name: name, Release: release}, hardware.ExecutableMode})
 		}
 		return a
 	}
@@ -142,9 +142,9 @@ func etcdArchive(path string) hardware.FileContent {
 		names = append(names, "etcdutl")
 	}
 	for _, name := range names {
-		a.members = append(a.members, archiveMember{dir + name, &packages.Binary{Name: name, EtcdVersion: match[1]}, true})
+		a.members = append(a.members, archiveMember{dir + name, &packages.Binary{Name: name, EtcdVersion: match[1]}, hardware.ExecutableMode})
 	}
-	a.members = append(a.members, archiveMember{dir + "README.md", hardware.FileBytes("# etcd\n"), false})
+	a.members = append(a.members, archiveMember{dir + "README.md", hardware.FileBytes("# etcd\n"), hardware.DefaultFileMode})
 	return a
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/hardware"
-	"ksim/sim/userland/program"
 )
 
 // busyboxWget implements BusyBox's wget (1.36, networking/wget.c), which makes one attempt and exits with status 1 on
@@ -95,7 +94,7 @@ func saveBusyboxWgetBody(c *programCall, text, outputFlag, to string, logf func(
 	case outputFlag == "" && disk.Exists(c.Env.PathOnMachine(to)):
 		return c.Failf(1, "wget: can't open '%s': File exists", to)
 	case c.Env.CheckWrite(to) != nil:
-		return c.Failf(1, "wget: can't open '%s': %v", to, program.ErrReadOnly)
+		return c.Failf(1, "wget: can't open '%s': %v", to, c.Env.CheckWrite(to))
 	case disk.WriteFile(c.Env.PathOnMachine(to), []byte(text)) != nil:
 		return c.Failf(1, "wget: write error: No space left on device")
 	default:

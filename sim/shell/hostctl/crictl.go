@@ -20,7 +20,7 @@ import (
 )
 
 // Models crictl (cri-tools v1.36, cmd/crictl) against the container runtime of its machine. Leaves out: attach,
-// port-forward, stats, create, run, and output formats other than tables, IDs and the JSON of inspect.
+// port-forward, stats, create, run, output formats other than tables and IDs, and most fields in the JSON of inspect and info.
 
 // crictlRun is the state of one crictl invocation.
 type crictlRun struct {
@@ -33,16 +33,19 @@ func crictl(c *programCall) int {
 	k := &crictlRun{programCall: c, runtime: admin.ClusterOf(c.Env).Containerd(c.Env.Machine.Name),
 		flags: pflag.NewFlagSet("crictl", pflag.ContinueOnError)}
 	args := c.Args[1:]
+	endpoint, _ := c.Env.Getenv("CONTAINER_RUNTIME_ENDPOINT")
 	for len(args) > 1 && (args[0] == "-r" || args[0] == "--runtime-endpoint" || strings.HasPrefix(args[0], "--runtime-")) {
-		_, endpoint, isJoined := strings.Cut(args[0], "=")
-		if args = args[1:]; !isJoined {
+		var isJoined bool
+		_, endpoint, isJoined = strings.Cut(args[0], "=")
+		args = args[1:]
+		if !isJoined {
 			endpoint, args = args[0], args[1:]
 		}
-		if !config.IsContainerdSocket(endpoint) {
-			return c.Failf(1, "FATA[0000] validate service connection: validate CRI v1 runtime API for endpoint %q: rpc error: code = "+
-				"Unavailable desc = connection error: dial unix %s: connect: no such file or directory", endpoint,
-				strings.TrimPrefix(endpoint, "unix://"))
-		}
+	}
+	if endpoint != "" && !config.IsContainerdSocket(endpoint) {
+		return c.Failf(1, "FATA[0000] validate service connection: validate CRI v1 runtime API for endpoint %q: rpc error: code = "+
+			"Unavailable desc = connection error: dial unix %s: connect: no such file or directory", endpoint,
+			strings.TrimPrefix(endpoint, "unix://"))
 	}
 	if len(args) == 0 {
 		return c.Failf(0, "crictl - client for CRI; verbs: ps, pods, logs, inspect, stop, rm, images")
@@ -135,7 +138,7 @@ func (r *crictlRun) matchesFilterFlag(flag, value string) bool {
 
 // imageID returns the ID of an image. Real IDs are content hashes; ksim hashes the name instead.
 func imageID(name string) string {
-	sum := sha256.Sum256([]byte(name))
+	sum := sha256.Sum256([]byte(containerd.FullImageName(name)))
 	return hex.EncodeToString(sum[:])
 }
 
@@ -212,19 +215,13 @@ func (r *crictlRun) pods() int {
 
 func (r *crictlRun) images() int {
 	rows := [][]string{{"IMAGE", "TAG", "IMAGE ID"}}
-	var seen []string
-	for _, c := range r.runtime.AllContainers() {
-		if slices.Contains(seen, c.Image) {
-			continue
+	for _, image := range r.runtime.Images() {
+		repository, tag, digest := containerd.SplitImage(image)
+		if digest != "" {
+			tag = "<none>"
 		}
-		seen = append(seen, c.Image)
-		name, tag := c.Image, "latest"
-		if i := strings.LastIndex(name, ":"); i > strings.LastIndex(name, "/") {
-			name, tag = name[:i], name[i+1:]
-		}
-		rows = append(rows, []string{name, tag, shortID(imageID(c.Image))})
+		rows = append(rows, []string{repository, tag, shortID(imageID(image))})
 	}
-	slices.SortFunc(rows[1:], func(a, b []string) int { return strings.Compare(a[0]+a[1], b[0]+b[1]) })
 	return r.printTable(rows)
 }
 
@@ -234,7 +231,7 @@ func (r *crictlRun) forEachContainer(what string, do func(c *containerd.Containe
 	notFound := func(id string) error {
 		return fmt.Errorf("rpc error: code = NotFound desc = an error occurred when try to find container %q: not found", id)
 	}
-	return forEachID(r, what+" the container", r.runtime.AllContainers, func(c *containerd.Container) string { return c.ID }, notFound, do)
+	return forEachID(r, what+" the container", r.runtime.AllContainers, containerID, notFound, do)
 }
 
 // forEachID calls do for each listed item whose ID starts with an argument, or with --all for every item. It returns the exit status.
@@ -250,10 +247,11 @@ func forEachID[T any](k *crictlRun, what string, list func() []T, idOf func(T) s
 	}
 	status := 0
 	for _, id := range ids {
-		items := list()
-		err := notFound(id)
-		if i := slices.IndexFunc(items, func(item T) bool { return strings.HasPrefix(idOf(item), id) }); i >= 0 {
-			err = do(items[i])
+		item, err := findByIDPrefix(list(), id, idOf)
+		if errors.Is(err, errNoSuchID) {
+			err = notFound(id)
+		} else if err == nil {
+			err = do(item)
 		}
 		if err != nil {
 			status = k.Failf(1, "FATA[0000] %s %q: %v", what, id, err)
@@ -261,6 +259,23 @@ func forEachID[T any](k *crictlRun, what string, list func() []T, idOf func(T) s
 	}
 	return status
 }
+
+var errNoSuchID = errors.New("not found")
+
+// findByIDPrefix returns the item whose ID starts with prefix. It returns errNoSuchID if there is none, and containerd's error if there
+// are several (internal/truncindex, v2.1).
+func findByIDPrefix[T any](items []T, prefix string, idOf func(T) string) (found T, err error) {
+	matches := slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !strings.HasPrefix(idOf(item), prefix) })
+	switch len(matches) {
+	case 0:
+		return found, errNoSuchID
+	case 1:
+		return matches[0], nil
+	}
+	return found, fmt.Errorf("rpc error: code = Unknown desc = Multiple IDs found with provided prefix: %s", prefix)
+}
+
+func containerID(c *containerd.Container) string { return c.ID }
 
 func (r *crictlRun) stop() int {
 	seconds, _ := r.flags.GetInt64("timeout") // cannot fail: the verb has this flag
@@ -322,13 +337,15 @@ func (r *crictlRun) exec() int {
 	if len(args) < 2 {
 		return r.Failf(1, "FATA[0000] execing command in container: non-empty container id and command are required")
 	}
-	list := r.runtime.AllContainers()
-	at := slices.IndexFunc(list, func(c *containerd.Container) bool { return strings.HasPrefix(c.ID, args[0]) })
-	if at < 0 || list[at].State != containerd.ContainerRunning {
+	container, err := findByIDPrefix(r.runtime.AllContainers(), args[0], containerID)
+	if err != nil && !errors.Is(err, errNoSuchID) {
+		return r.Failf(1, "FATA[0000] execing command in container: %v", err)
+	}
+	if err != nil || container.State != containerd.ContainerRunning {
 		return r.Failf(1, "FATA[0000] execing command in container: rpc error: code = NotFound desc = an error occurred "+
 			"when try to find container %q: not found", args[0])
 	}
-	if err := list[at].CheckExecutable(args[1]); err != nil {
+	if err := container.CheckExecutable(args[1]); err != nil {
 		return r.Failf(1, "FATA[0000] execing command in container: Internal error occurred: error executing command in "+
 			"container: failed to exec in container: OCI runtime exec failed: exec failed: unable to start container "+
 			"process: %v", err)
@@ -340,7 +357,7 @@ func (r *crictlRun) exec() int {
 	if r.boolFlag("interactive") && !r.Stdin.IsTerminal() {
 		stdin = r.Stdin.ReadAllToForward(r.Proc)
 	}
-	e := list[at].Exec(r.Proc, args[1:], stdin, func() {})
+	e := container.Exec(r.Proc, args[1:], stdin, func() {})
 	r.Printf("%s", e.Stdout)
 	fmt.Fprint(r.Stderr, e.Stderr)
 	if e.Status != 0 {
@@ -362,6 +379,19 @@ func (r *crictlRun) info() int {
 		reason = "NetworkPluginNotReady"
 	}
 	r.Printf(`{
+  "config": {
+    "containerd": {
+      "defaultRuntimeName": "runc",
+      "runtimes": {
+        "runc": {
+          "options": {
+            "SystemdCgroup": %t
+          },
+          "runtimeType": "io.containerd.runc.v2"
+        }
+      }
+    }
+  },
   "status": {
     "conditions": [
       {"type": "RuntimeReady", "status": true, "reason": "", "message": ""},
@@ -369,7 +399,7 @@ func (r *crictlRun) info() int {
     ]
   }
 }
-`, message == "", reason, message)
+`, r.runtime.UsesSystemdCgroup(), message == "", reason, message)
 	return 0
 }
 
@@ -438,6 +468,11 @@ func (r *crictlRun) inspect() int {
 			"imageRef": "sha256:" + imageID(c.Image), "exitCode": c.ExitCode, "reason": c.Reason,
 			"labels": object{"io.kubernetes.container.name": c.Name, "io.kubernetes.pod.name": c.Pod,
 				"io.kubernetes.pod.namespace": c.Namespace, "io.kubernetes.pod.uid": string(c.PodUID)}}
+		mounts := []object{}
+		for _, m := range c.Mounts {
+			mounts = append(mounts, object{"containerPath": m.Path, "hostPath": m.HostPath, "readonly": m.ReadOnly})
+		}
+		status["mounts"], status["logPath"], status["message"] = mounts, c.LogPath(), c.Message
 		if !c.StartedAt.IsZero() {
 			status["startedAt"] = c.StartedAt.UTC().Format(time.RFC3339Nano)
 		}

@@ -9,10 +9,12 @@ import (
 )
 
 // Models the verbs of systemctl that manage unit files (systemd 255): enable, disable, reenable, mask, unmask and
-// is-enabled. Leaves out: --runtime, presets and the full explanation of a missing [Install] section.
+// is-enabled. Like the real ones, enable and disable reload all unit files.
+// Leaves out: --runtime, presets and the full explanation of a missing [Install] section.
 
 func (c *systemdCommand) enable() int {
 	created, err := c.systemd.Enable(c.unit)
+	c.systemd.DaemonReload()
 	file := c.systemd.UnitPath(c.unit + ".service")
 	switch {
 	case errors.Is(err, systemd.ErrMasked):
@@ -38,6 +40,7 @@ func (c *systemdCommand) enable() int {
 
 func (c *systemdCommand) removeLinks() int {
 	removed := c.systemd.Disable(c.unit)
+	c.systemd.DaemonReload()
 	if len(removed) == 0 && c.systemd.UnitFileState(c.unit) == "not-found" {
 		return c.Failf(1, "Failed to disable unit: Unit file %s.service does not exist.", c.unit)
 	}

@@ -122,9 +122,12 @@ func journalctl(c *programCall) int {
 		return c.Refusef(1, "journalctl: selecting a boot other than the current one is not modelled by ksim; "+
 			"without -b and -k, the journal shows all boots")
 	}
-	args := slices.Clone(c.Args[1:])
-	if last := c.Args[len(c.Args)-1]; last == "-n" || last == "--lines" {
-		args = append(args, "10") // -n without a value means 10 lines
+	var args []string
+	for i, arg := range c.Args[1:] {
+		args = append(args, arg)
+		if rest := c.Args[i+2:]; (arg == "-n" || arg == "--lines") && (len(rest) == 0 || strings.HasPrefix(rest[0], "-")) {
+			args = append(args, "10") // -n without a value means 10 lines
+		}
 	}
 	if !c.ParseFlags(flags, args) {
 		return 1

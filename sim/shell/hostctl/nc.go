@@ -3,6 +3,7 @@ package hostctl
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -30,6 +31,9 @@ func runNetcat(c *programCall) int {
 		return c.Failf(1, "usage: nc -z [-u] [-v] [-w SECONDS] HOST PORT...")
 	}
 	addresses, err := fetch.ResolveAddresses(c, f.Arg(0))
+	if err != nil {
+		fetch.ReportIfOutsideSimulation(c, f.Arg(0))
+	}
 	switch {
 	case err != nil && c.Env.UsesBusyBox:
 		return c.Failf(1, "nc: bad address '%s'", f.Arg(0))
@@ -51,6 +55,9 @@ func runNetcat(c *programCall) int {
 		}
 		for _, address := range addresses {
 			err = try(c, address+":"+port, time.Duration(*seconds)*time.Second)
+			if _, notAddress := netip.ParseAddr(address); errors.Is(err, hardware.ErrNoSuchHost) || err != nil && notAddress == nil {
+				fetch.ReportIfOutsideSimulation(c, address)
+			}
 			if !*udp {
 				fetch.ReportUnmodeledPort(c.Env.Machine, port, err)
 			}

@@ -193,7 +193,11 @@ func (c *opensslCall) readPrivateKey(file, what string) (hardware.KeyID, error) 
 
 // write writes a result to a file.
 func (c *opensslCall) write(file string, text []byte) error {
-	if c.Env.Machine.Disk().WriteFile(c.Env.PathOnMachine(file), text) != nil {
+	mode := hardware.DefaultFileMode
+	if bytes.Contains(text, []byte("PRIVATE KEY-----")) {
+		mode = hardware.PrivateFileMode
+	}
+	if c.Env.Machine.Disk().WriteWithMode(c.Env.PathOnMachine(file), hardware.FileBytes(text), mode) != nil {
 		return fmt.Errorf("Can't open \"%s\" for writing, No such file or directory", file)
 	}
 	return nil
@@ -346,6 +350,9 @@ func formatExtensions(found hardware.Certificate, indent, only string) string {
 	}
 	if found.Usage&hardware.ClientAuth != 0 {
 		usage = append(usage, "TLS Web Client Authentication")
+	}
+	if found.Usage&hardware.OtherUsage != 0 {
+		usage = append(usage, "(a usage other than TLS)") // ksim does not store which
 	}
 	add("extendedKeyUsage", "Extended Key Usage: ", usage...)
 	add("basicConstraints", "Basic Constraints: critical", "CA:"+strings.ToUpper(strconv.FormatBool(found.IsCA)))

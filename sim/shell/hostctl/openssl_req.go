@@ -248,10 +248,20 @@ func (config opensslConfig) value(section, name string) string {
 	return ""
 }
 
+// knownExtensions are the X.509 extensions that ksim applies, or that Go's TLS does not check (x509v3_config(5)).
+var knownExtensions = strings.Fields(`subjectAltName basicConstraints extendedKeyUsage keyUsage subjectKeyIdentifier authorityKeyIdentifier
+	issuerAltName authorityInfoAccess crlDistributionPoints certificatePolicies nsCertType nsComment`)
+
+// otherKeyUsages are the extended key usages that hardware.OtherUsage stands for.
+var otherKeyUsages = []string{"codeSigning", "emailProtection", "timeStamping", "OCSPSigning"}
+
 // addExtensions applies the extensions among the settings to a certificate.
 func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings []opensslSetting) error {
 	for _, setting := range settings {
-		for item := range strings.SplitSeq(setting.value, ",") {
+		if !slices.Contains(knownExtensions, setting.name) {
+			return sim.Refusalf("openssl: the extension %s is unknown or not modelled by ksim", setting.name)
+		}
+		for item := range strings.SplitSeq(strings.Trim(setting.value, `"`), ",") {
 			item = strings.TrimSpace(item)
 			kind, value, _ := strings.Cut(item, ":")
 			switch isNames := setting.name == "subjectAltName"; {
@@ -275,6 +285,10 @@ func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings [
 				cert.Usage |= hardware.ServerAuth
 			case setting.name == "extendedKeyUsage" && item == "clientAuth":
 				cert.Usage |= hardware.ClientAuth
+			case setting.name == "extendedKeyUsage" && slices.Contains(otherKeyUsages, item):
+				cert.Usage |= hardware.OtherUsage
+			case setting.name == "extendedKeyUsage" && item != "critical":
+				return sim.Refusalf("openssl: the extended key usage %s is invalid or not modelled by ksim", item)
 			}
 		}
 	}

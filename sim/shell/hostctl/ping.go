@@ -1,6 +1,7 @@
 package hostctl
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -48,6 +49,9 @@ func ping(c *programCall) int {
 	interval := max(seconds[0], time.Millisecond)
 	limit := seconds[2]
 	address, err := fetch.ResolveHost(c, f.Arg(0))
+	if err != nil {
+		fetch.ReportIfOutsideSimulation(c, f.Arg(0))
+	}
 	if f.Arg(0) == "" { // the simulated network would treat an empty name as the local machine
 		err = errors.New("Name or service not known")
 	}
@@ -83,6 +87,9 @@ func ping(c *programCall) int {
 // sendEcho sends one echo request and waits for the reply, if any. It returns false if the host is unknown.
 func (p *pingRun) sendEcho(host, address string) bool {
 	ip, takes, err := p.Env.Machine.Ping(address)
+	if err != nil {
+		fetch.ReportIfOutsideSimulation(p.programCall, cmp.Or(ip, host))
+	}
 	if errors.Is(err, hardware.ErrNoSuchHost) {
 		return false
 	}

@@ -3,10 +3,11 @@ package hostctl
 import (
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
@@ -33,8 +34,8 @@ func Programs() []*program.Program {
 			Help: "show the logs of services", Run: journalctl},
 		{Name: "crictl", Usage: "crictl ps|pods|logs|inspect|stop|rm|images ...", Help: "control this machine's containers",
 			Run: crictl},
-		{Name: "reboot", Usage: "reboot", Help: "shut this machine down and start it again", Run: reboot},
-		{Name: "poweroff", Usage: "poweroff", Help: "shut this machine down", Run: poweroff},
+		{Name: "reboot", Usage: "reboot", Help: "shut this machine down and start it again", Run: runRebootOrPoweroff},
+		{Name: "poweroff", Usage: "poweroff", Help: "shut this machine down", Run: runRebootOrPoweroff},
 		{Name: "shutdown", Usage: "shutdown [-r] [-h] [-c] [now|+MINUTES|HH:MM]", Help: "the same, or a reboot, at a given time",
 			Run: shutdown},
 		{Name: "openssl", Usage: "openssl x509|verify|req|rsa|genrsa [-in FILE] [-out FILE] [-noout] [-enddate] [-subject] ...",
@@ -105,19 +106,16 @@ func systemctl(c *programCall) int {
 		words = []string{"list-units"}
 	}
 	verb, units := words[0], words[1:]
+	if len(units) > 0 && slices.Contains([]string{"daemon-reload", "daemon-reexec", "reboot", "poweroff", "halt"}, verb) {
+		return c.Failf(1, "Too many arguments.")
+	}
 	switch verb {
 	case "daemon-reload", "daemon-reexec":
 		c.Proc.Sleep(daemonReloadDuration)
 		r.systemd.DaemonReload()
 		return 0
 	case "reset-failed":
-		if len(units) == 0 {
-			units = r.systemd.Services()
-		}
-		for _, unit := range units {
-			r.systemd.ResetFailed(unit)
-		}
-		return 0
+		return r.resetFailed(units)
 	case "list-units":
 		return r.listUnits(units)
 	case "list-unit-files":
@@ -171,6 +169,21 @@ func systemctl(c *programCall) int {
 		return slices.Min(statuses)
 	}
 	return slices.Max(statuses)
+}
+
+// resetFailed implements reset-failed for the named services, or for all if there are none.
+func (c *systemdCommand) resetFailed(patterns []string) (status int) {
+	units := c.expandUnitPatterns(patterns)
+	if len(patterns) == 0 {
+		units = c.systemd.Services()
+	}
+	for _, unit := range units {
+		if _, err := c.systemd.Status(unit); err != nil && !isUnitPattern(unit) && !systemd.IsUnitName(unit) && !c.isUnmodeledService(unit) {
+			status = c.Failf(1, "Failed to reset failed state of unit %[1]s.service: Unit %[1]s.service not loaded.", unit)
+		}
+		c.systemd.ResetFailed(unit)
+	}
+	return status
 }
 
 // unmodeledSystemctlVerbs are the verbs of the real systemctl that ksim lacks, including the old names that it still accepts.
@@ -467,9 +480,7 @@ func (c *systemdCommand) printState(state string) {
 // suffix ".service".
 func matchesUnitPatterns(patterns []string, name string) bool {
 	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool {
-		matchesName, _ := path.Match(pattern, name) // an invalid pattern matches nothing
-		matchesUnit, _ := path.Match(pattern, name+".service")
-		return matchesName || matchesUnit
+		return program.MatchGlob(pattern, name) || program.MatchGlob(pattern, name+".service")
 	})
 }
 
@@ -521,6 +532,34 @@ func printColumns(c *programCall, rows [][]string) {
 		}
 		c.Printf("%s\n", strings.TrimRight(b.String(), " "))
 	}
+}
+
+// runRebootOrPoweroff implements the commands reboot and poweroff. An option makes either of them act like the other.
+func runRebootOrPoweroff(c *programCall) int {
+	flags := pflag.NewFlagSet(c.Args[0], pflag.ContinueOnError)
+	restart := flags.Bool("reboot", c.Args[0] == "reboot", "")
+	halt := flags.Bool("halt", false, "")
+	flags.BoolP("poweroff", "p", false, "")
+	recordOnly := flags.BoolP("wtmp-only", "w", false, "")
+	force := flags.BoolP("force", "f", false, "")
+	flags.BoolP("no-wtmp", "d", false, "") // ignored: there is no login history, and no other user to warn
+	flags.Bool("no-wall", false, "")
+	flags.BoolP("halt-or-poweroff", "h", false, "") // ignored, as by the real commands
+	switch {
+	case !c.ParseFlags(flags, c.Args[1:]):
+		return 1
+	case flags.NArg() > 1 || flags.NArg() == 1 && !*restart: // reboot passes one argument, such as "now", to the firmware
+		return c.Failf(1, "Too many arguments.")
+	case *recordOnly:
+		return 0
+	case *force:
+		c.Env.Machine.ReportUnmodeled(c.Args[0]+" --force stops the services first", "a real one ends them without warning")
+	}
+	// reboot ignores -p, but not --halt (systemctl-compat-halt.c).
+	if *restart && !*halt {
+		return reboot(c)
+	}
+	return poweroff(c)
 }
 
 func reboot(c *programCall) int {

@@ -93,13 +93,18 @@ func (r *invocation) configureLocalNode(node *config.NodeRegistration, endpoint 
 
 // checkAPIEndpoint validates the address and port of the local API server.
 func (r *invocation) checkAPIEndpoint() error {
-	switch given := r.stringFlag("apiserver-advertise-address"); {
-	case given == "0.0.0.0": // stands for the address of the default route
+	if r.stringFlag("apiserver-advertise-address") == "0.0.0.0" { // stands for the address of the default route
 		_ = r.flags.Set("apiserver-advertise-address", "") // cannot fail: the flag accepts any string
-	case given != "" && !config.IsIPAddress(given):
-		return fmt.Errorf("couldn't use %q as \"apiserver-advertise-address\", must be ipv4 or ipv6 address", given)
 	}
-	if port := r.bindPort(); port < 1 || port > 65535 {
+	return checkLocalEndpoint(r.stringFlag("apiserver-advertise-address"), r.bindPort())
+}
+
+// checkLocalEndpoint validates the address, which may be empty, and the port of an API server.
+func checkLocalEndpoint(address string, port int32) error {
+	if address != "" && !config.IsIPAddress(address) {
+		return fmt.Errorf("couldn't use %q as \"apiserver-advertise-address\", must be ipv4 or ipv6 address", address)
+	}
+	if port < 1 || port > 65535 {
 		return fmt.Errorf("localAPIEndpoint.bindPort: Invalid value: %d: port number is not valid", port)
 	}
 	return nil
@@ -291,7 +296,47 @@ func (r *invocation) validateConfig() error {
 			return err
 		}
 	}
+	if err := validateNodeConfigs(file); err != nil {
+		return err
+	}
 	r.Printf("ok\n")
+	return nil
+}
+
+// validateNodeConfigs checks the tokens and endpoints in the InitConfiguration and the JoinConfiguration of a file.
+func validateNodeConfigs(file *config.File) error {
+	var endpoints []config.Endpoint
+	if i := file.Init; i != nil {
+		endpoints = append(endpoints, i.LocalAPIEndpoint)
+		for _, t := range i.BootstrapTokens {
+			if t.Token != "" && !validToken(t.Token) {
+				return fmt.Errorf("the bootstrap token %q was not of the form %q", t.Token, tokenPattern)
+			}
+		}
+		if err := checkCertificateKey(i.CertificateKey); err != nil {
+			return err
+		}
+	}
+	if j := file.Join; j != nil {
+		if j.ControlPlane != nil {
+			endpoints = append(endpoints, j.ControlPlane.LocalAPIEndpoint)
+			if err := checkCertificateKey(j.ControlPlane.CertificateKey); err != nil {
+				return err
+			}
+		}
+		if t := j.Discovery.BootstrapToken; t != nil {
+			if err := checkTokenDiscovery(t.Token, t.APIServerEndpoint, len(t.CACertHashes) > 0 || t.UnsafeSkipCAVerification); err != nil {
+				return err
+			}
+		} else if j.Discovery.File == nil {
+			return errNoDiscovery
+		}
+	}
+	for _, e := range endpoints {
+		if err := checkLocalEndpoint(e.AdvertiseAddress, cmp.Or(e.BindPort, 6443)); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -303,6 +348,9 @@ func (r *invocation) migrateConfig() error {
 	file, err := r.readConfigFile(r.stringFlag("old-config"), true)
 	if err != nil {
 		return err
+	}
+	if file.Reset != nil || file.Upgrade != nil {
+		return sim.Refusalf("migrating a ResetConfiguration or an UpgradeConfiguration is not modelled by ksim")
 	}
 	var documents []string
 	if file.Init != nil || file.Cluster != nil {

@@ -19,6 +19,7 @@ import (
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/config"
 	"ksim/sim/cluster/kubeadm/phases"
+	"ksim/sim/hardware"
 	"ksim/sim/raft"
 	"ksim/sim/shell/kubeadm/etcd"
 )
@@ -74,7 +75,7 @@ func (j *joinRun) manifestsPhase() error {
 	j.Printf("[control-plane] Using manifest folder \"/etc/kubernetes/manifests\"\n")
 	for _, pod := range j.node.ControlPlanePods() {
 		j.Printf("[control-plane] Creating static Pod manifest for %q\n", pod.Component)
-		if err := j.Env.Machine.Disk().Write(pod.Path(), pod.Manifest()); err != nil {
+		if err := j.Env.Machine.Disk().WriteWithMode(pod.Path(), pod.Manifest(), hardware.PrivateFileMode); err != nil {
 			return err
 		}
 	}
@@ -184,7 +185,7 @@ func (r *invocation) addEtcdMember(n *phases.Node) error {
 		all = append(all, m.Name+"="+m.PeerURLs[0])
 	}
 	pod := n.JoiningEtcdPod(all)
-	if err := r.Env.Machine.Disk().Write(pod.Path(), pod.Manifest()); err != nil {
+	if err := r.Env.Machine.Disk().WriteWithMode(pod.Path(), pod.Manifest(), hardware.PrivateFileMode); err != nil {
 		return err
 	}
 	if learner {

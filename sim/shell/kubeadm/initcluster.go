@@ -235,7 +235,7 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 		if err != nil {
 			return fmt.Errorf("error downloading certs: error decoding secret data with provided key: %w", err)
 		}
-		if err := r.Env.Machine.Disk().Write(file.Path, hardware.FileBytes(text)); err != nil {
+		if err := r.Env.Machine.Disk().WriteWithMode(file.Path, hardware.FileBytes(text), phases.FileMode(file.Path)); err != nil {
 			return err
 		}
 	}

@@ -90,7 +90,7 @@ func (i *initRun) writeManifest(pod *phases.StaticPod) error {
 	if !i.mayBeControlPlane() {
 		return errNoControlPlaneMachine
 	}
-	return i.Env.Machine.Disk().Write(pod.Path(), pod.Manifest())
+	return i.Env.Machine.Disk().WriteWithMode(pod.Path(), pod.Manifest(), hardware.PrivateFileMode)
 }
 
 // startKubelet implements the kubelet-start phase.

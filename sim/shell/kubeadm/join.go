@@ -50,19 +50,28 @@ func (r *invocation) checkDiscovery() error {
 		r.process.ReportUnmodeled("kubeadm join cannot discover the cluster from a file", "the real kubeadm can")
 		return sim.Refusalf("ksim models only discovery with a token")
 	case len(r.operands) != 1 || token == "":
-		return &statusError{exitCodeValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or " +
-			"file must be set")}
-	case !validToken(token):
-		return &statusError{exitCodeValidation, errors.New("discovery.bootstrapToken.token: Invalid value: \"\": the bootstrap " +
-			"token is invalid")}
-	case len(r.listFlag("discovery-token-ca-cert-hash")) == 0 && !r.boolFlag("discovery-token-unsafe-skip-ca-verification"):
-		return &statusError{exitCodeValidation, errors.New("discovery.bootstrapToken: Invalid value: \"\": using " +
-			"token-based discovery without caCertHashes can be unsafe. Set unsafeSkipCAVerification as true in your kubeadm " +
-			"config file or pass --discovery-token-unsafe-skip-ca-verification flag to continue")}
+		return errNoDiscovery
 	case cmp.Or(r.stringFlag("tls-bootstrap-token"), token) != token:
 		r.process.ReportUnmodeled("kubeadm join --tls-bootstrap-token has no effect", "a real kubelet requests its certificate with it")
 	}
-	if address := r.operands[0]; strings.Count(address, ":") != 1 && !strings.Contains(address, "]:") {
+	trustsCA := len(r.listFlag("discovery-token-ca-cert-hash")) > 0 || r.boolFlag("discovery-token-unsafe-skip-ca-verification")
+	return checkTokenDiscovery(r.discoveryToken(), r.operands[0], trustsCA)
+}
+
+var errNoDiscovery = &statusError{exitCodeValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or file must be set")}
+
+// checkTokenDiscovery validates a bootstrap token and the address of an API server. trustsCA says whether there is a hash of the CA's
+// certificate, or its verification is turned off.
+func checkTokenDiscovery(token, address string, trustsCA bool) error {
+	switch {
+	case !validToken(token):
+		return &statusError{exitCodeValidation, errors.New("discovery.bootstrapToken.token: Invalid value: \"\": the bootstrap " +
+			"token is invalid")}
+	case !trustsCA:
+		return &statusError{exitCodeValidation, errors.New("discovery.bootstrapToken: Invalid value: \"\": using " +
+			"token-based discovery without caCertHashes can be unsafe. Set unsafeSkipCAVerification as true in your kubeadm " +
+			"config file or pass --discovery-token-unsafe-skip-ca-verification flag to continue")}
+	case strings.Count(address, ":") != 1 && !strings.Contains(address, "]:"):
 		problem := "too many colons"
 		if !strings.Contains(address, ":") {
 			problem = "missing port"

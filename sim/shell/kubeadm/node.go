@@ -96,8 +96,9 @@ func (u *upgrade) nodeWorkflow(control bool) *workflow {
 			u.Printf("[%s] Running pre-flight checks\n", preflightTag)
 		}
 		if control {
-			u.pullImages()
-		} else if u.version.Kubeadm.UpgradeNodePreflight {
+			return u.pullImages()
+		}
+		if u.version.Kubeadm.UpgradeNodePreflight {
 			u.Printf("[%s] Skipping prepull. Not a control plane node.\n", preflightTag)
 		}
 		return nil

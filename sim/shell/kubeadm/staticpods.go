@@ -18,6 +18,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
+	"ksim/sim/hardware"
 	"ksim/sim/shell/kubeadm/etcd"
 )
 
@@ -63,7 +64,7 @@ func (u *upgrade) upgradeStaticPods() error {
 	write := func() error {
 		u.Printf("[upgrade/staticpods] Writing new Static Pod manifests to %q\n", s.newManifestDir)
 		for _, pod := range pods {
-			if u.Env.Machine.Disk().Write(s.newManifestDir+"/"+pod.Component+".yaml", pod.Manifest()) != nil {
+			if u.Env.Machine.Disk().WriteWithMode(s.newManifestDir+"/"+pod.Component+".yaml", pod.Manifest(), hardware.PrivateFileMode) != nil {
 				return errors.New("error creating init static pod manifest files: no space left on device")
 			}
 		}

@@ -16,6 +16,8 @@ import (
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/controlplane"
+	"ksim/sim/node/containerd"
+	"ksim/sim/shell/admin"
 	"ksim/sim/shell/advice"
 	"ksim/sim/shell/kubeadm/addons"
 )
@@ -202,8 +204,7 @@ func (u *upgrade) preflight() error {
 			return err
 		}
 	}
-	u.pullImages()
-	return nil
+	return u.pullImages()
 }
 
 // checkClusterSupported rejects a cluster whose configured release this kubeadm cannot deploy, even with --force
@@ -274,10 +275,11 @@ const viewConfigCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
 // not measured.
 const imagePullDuration = 15 * time.Second
 
-func (u *upgrade) pullImages() {
+// pullImages takes the time to pull the control plane images. It fails if the container runtime is down.
+func (u *upgrade) pullImages() error {
 	if u.boolFlag("dry-run") {
 		u.Printf("[upgrade/preflight] Would pull the required images (like 'kubeadm config images pull')\n")
-		return
+		return nil
 	}
 	if u.version.Kubeadm.PrepullsByComponent {
 		u.Printf("[upgrade/prepull] Will prepull images for components %v\n", slices.Concat(controlPlaneComponents, []string{"etcd"}))
@@ -290,10 +292,16 @@ func (u *upgrade) pullImages() {
 			"depending on the speed of your internet connection\n[%s] You can also perform this action beforehand using "+
 			"'kubeadm config images pull'\n", tag, tag, tag)
 	}
+	if runtime := admin.ClusterOf(u.Env).Containerd(u.Env.Machine.Name); runtime != nil {
+		if up, _ := runtime.Up(); !up {
+			return u.reportChecks([]checkResult{{name: "ImagePull", err: fmt.Errorf("failed to pull image: %w", runtime.UnavailableError())}})
+		}
+	}
 	u.proc.Sleep(imagePullDuration)
 	if u.version.Kubeadm.PrepullsByComponent {
 		u.Printf("[upgrade/prepull] Successfully prepulled the images for all the control plane components\n")
 	}
+	return nil
 }
 
 // runConfigImages implements kubeadm config images list and pull.
@@ -330,8 +338,23 @@ func (r *invocation) runConfigImages() error {
 			r.Printf("%s\n", image)
 			continue
 		}
-		r.proc.Sleep(imagePullDuration / 7)
+		if err := r.pullImage(image); err != nil {
+			return err
+		}
 		r.Printf("[config/images] Pulled %s\n", image)
+	}
+	return nil
+}
+
+// pullImage has the machine's container runtime pull one of the seven images of a control plane node.
+func (r *invocation) pullImage(image string) error {
+	runtime := admin.ClusterOf(r.Env).Containerd(r.Env.Machine.Name)
+	err := errors.New("dial unix /var/run/containerd/containerd.sock: connect: no such file or directory") // none is installed
+	if runtime != nil {
+		_, err = runtime.PullImage(r.proc, image, containerd.ContainerBehavior{PullDuration: imagePullDuration / 7})
+	}
+	if err != nil {
+		return fmt.Errorf("failed to pull image %q: %w", image, err)
 	}
 	return nil
 }

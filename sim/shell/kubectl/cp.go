@@ -149,7 +149,7 @@ func copyTree(source *program.Environment, from string, target *program.Environm
 		if err := out.Write(target.PathOnMachine(to), content); err != nil {
 			return err
 		}
-		out.SetExecutable(target.PathOnMachine(to), in.IsExecutable(source.PathOnMachine(from)))
+		out.SetMode(target.PathOnMachine(to), in.Mode(source.PathOnMachine(from)))
 		return nil
 	}
 	entries := in.DirEntries(source.PathOnMachine(from))

@@ -69,6 +69,14 @@ func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
 			return nil, fmt.Errorf("invalid verb: '%s' for nonResourceURL", verb)
 		}
 	}
+	for _, url := range urls {
+		if url != "*" && !strings.HasPrefix(url, "/") {
+			return nil, errors.New("nonResourceURL should start with /")
+		}
+		if strings.Contains(strings.TrimSuffix(url, "*"), "*") {
+			return nil, errors.New("nonResourceURL only supports wildcard matches when '*' is at the end")
+		}
+	}
 	byGroup := map[string][]string{}
 	for _, word := range resources {
 		plain, sub, _ := strings.Cut(word, "/")

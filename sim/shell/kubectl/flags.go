@@ -204,12 +204,24 @@ func (k *kubectl) checkIneffectiveFlags() error {
 	return nil
 }
 
+// reportKuberc gives a notice if a real kubectl would read the user's preferences from a kuberc file.
+func (k *kubectl) reportKuberc() {
+	setting, _ := k.Env.Getenv("KUBERC")
+	if setting == "off" || k.flags.Lookup("kuberc") == nil {
+		return
+	}
+	if setting != "" || k.flags.Changed("kuberc") || k.Env.Machine.Disk().IsFile(k.Env.PathOnMachine("~/.kube/kuberc")) {
+		k.Env.Machine.ReportUnmodeled("kubectl does not read a kuberc file", "a real one takes aliases and default flags from it")
+	}
+}
+
 // connect creates the API client, taking the server and credentials from the flags, the kubeconfig and the defaults.
 func (k *kubectl) connect() error {
 	var err error
 	if k.timeout, err = parseTimeout(k.stringFlag("request-timeout")); err != nil {
 		return err
 	}
+	k.reportKuberc()
 	file, err := k.readConfig()
 	if err != nil {
 		return err

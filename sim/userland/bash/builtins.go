@@ -347,7 +347,6 @@ func typeBuiltinCategory(what string) string {
 // describeCommand returns how type describes a name and what command -v prints for it. Both are empty for an unknown
 // name.
 func (r *runner) describeCommand(name string) (what, text string) {
-	path := "/usr/bin/" + name
 	switch {
 	case r.aliases[name] != "":
 		return "aliased to `" + r.aliases[name] + "'", "alias " + name + "='" + r.aliases[name] + "'"
@@ -355,8 +354,9 @@ func (r *runner) describeCommand(name string) (what, text string) {
 		return "a function", name
 	case isBuiltinOfRealBash(name):
 		return "a shell builtin", name
-	case r.FindProgram(name) != nil:
-		return path, path
+	}
+	if file, found := r.LookPath(name, r.FindProgram(name)); found {
+		return file, file
 	}
 	return "", ""
 }

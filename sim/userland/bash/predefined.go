@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"ksim/sim/userland/program"
+
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
 )
@@ -28,6 +30,9 @@ type callFrame struct {
 func (r *runner) predefinedVariable(name string) expand.Variable {
 	if name == "PPID" {
 		return intVariable(shellPID - 1)
+	}
+	if name == "PATH" {
+		return stringVariable(program.DefaultPath)
 	}
 	if !r.isBash() {
 		return expand.Variable{}

@@ -3,6 +3,7 @@ package bash
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -502,13 +503,20 @@ func (r *runner) runProgram(args []string, io program.Streams) {
 			args = append([]string{name}, args[1:]...)
 		}
 	}
-	if r.tryRunFile(args, io) {
+	if name := path.Base(args[0]); isPackagedProgramPath(args[0]) && IsBuiltinAndProgram(name) && r.ContainerToHostPath == nil {
+		r.runExpandedCommand(append([]string{name}, args[1:]...), io)
 		return
 	}
-	command := r.FindProgram(args[0])
+	file, command := r.resolveCommand(args[0])
+	if file != "" && r.tryRunFile(file, args, io) {
+		return
+	}
 	if command == nil || command.Run == nil {
 		r.reportCommandNotFound(args, io)
 		return
+	}
+	if r.ContainerToHostPath == nil && strings.Contains(args[0], "/") { // programs expect their bare name
+		args = append([]string{path.Base(args[0])}, args[1:]...)
 	}
 	defer func() {
 		if v := recover(); v == (sigpipe{}) {

@@ -44,7 +44,7 @@ func openForWriting(c *programCall, name string) (file *hardware.LargeFile, prob
 	case c.Env.Machine.IsSwapOn(full) || c.Env.IsExecutableInUse(full):
 		return nil, "Text file busy"
 	case c.Env.CheckWrite(name) != nil:
-		return nil, program.ErrReadOnly.Error()
+		return nil, c.Env.CheckWrite(name).Error()
 	}
 	content, _ := c.Env.Machine.Disk().Read(full) // nil for a new file
 	return hardware.AsLargeFile(content), ""

@@ -7,8 +7,8 @@ import (
 )
 
 // Models the commands of coreutils 9, grep 3, findutils and sed 4 (their manuals) as far as runbooks use them. Leaves
-// out: owners and all permissions except execute (every user is root), hard links, links to directories, setting file
-// timestamps, and the 4 KiB buffering of output to a pipe (commands behave like grep --line-buffered or sed -u).
+// out: owners, the effect of permissions other than execute (every user is root), hard links, links to directories, timestamps other
+// than the modification time of files, and the 4 KiB buffering of output to a pipe (commands behave like grep --line-buffered or sed -u).
 
 type programCall = program.Call
 

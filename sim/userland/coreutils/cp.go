@@ -76,7 +76,11 @@ func (c *copier) copy(from, to string) int {
 	if copiesLink {
 		return c.writeLink(to, linkTarget)
 	}
-	return c.writeFile(to, content, c.disk.IsExecutable(source))
+	status := c.writeFile(to, content, c.disk.Mode(source))
+	if c.preserve && status == 0 {
+		c.disk.SetModTime(target, c.disk.ModTime(c.disk.Resolve(source)))
+	}
+	return status
 }
 
 func (c *copier) copyDir(from, to string) int {
@@ -89,6 +93,7 @@ func (c *copier) copyDir(from, to string) int {
 	case isInsideDir(target, source), isInsideDir(c.Env.Abs(to), c.Env.Abs(from)):
 		return c.Failf(1, "cp: cannot copy a directory, '%s', into itself, '%s'", from, to)
 	case c.Env.IsDir(target): // merge into the existing directory
+		c.setMode(target, c.disk.Mode(source), false)
 	case c.disk.Exists(target):
 		return c.Failf(1, "cp: cannot overwrite non-directory '%s' with directory '%s'", to, from)
 	default:
@@ -97,6 +102,7 @@ func (c *copier) copyDir(from, to string) int {
 		}
 		c.printIfVerbose(from, to)
 		c.disk.MakeDir(target)
+		c.setMode(target, c.disk.Mode(source), true)
 	}
 	status := 0
 	for _, entry := range c.disk.DirEntries(source) {
@@ -114,7 +120,7 @@ func (c *copier) writeLink(name, linkTarget string) int {
 	if err := c.Env.CheckUnlink(name); err != nil {
 		return c.Failf(1, "cp: cannot create symbolic link '%s': %v", name, err)
 	}
-	if c.disk.WriteSymlink(c.Env.PathOnMachine(name), newSymlink(c.programCall, name, linkTarget)) != nil {
+	if c.disk.WriteSymlink(c.Env.PathOnMachine(name), c.Env.NewSymlink(name, linkTarget)) != nil {
 		return c.Failf(1, "cp: cannot create symbolic link '%s': No space left on device", name)
 	}
 	return 0
@@ -125,7 +131,7 @@ var errTextFileBusy = errors.New("Text file busy")
 
 // writeFile writes the copy of a regular file, following a symbolic link at the destination. With -f, it replaces a destination that cannot
 // be opened.
-func (c *copier) writeFile(name string, content hardware.FileContent, executable bool) int {
+func (c *copier) writeFile(name string, content hardware.FileContent, mode hardware.FileMode) int {
 	target := c.Env.PathOnMachine(name)
 	_, isLink := c.disk.Readlink(target)
 	openErr := c.Env.CheckWrite(name)
@@ -151,10 +157,17 @@ func (c *copier) writeFile(name string, content hardware.FileContent, executable
 		}
 		status = c.Failf(1, "cp: error writing '%s': No space left on device", name)
 	}
-	if isNew || c.preserve {
-		c.disk.SetExecutable(target, executable)
-	}
+	c.setMode(target, mode, isNew)
 	return status
+}
+
+// setMode gives a copy the mode of its source. Without -p, an existing file keeps its mode, and the umask applies to a new one.
+func (c *copier) setMode(target string, mode hardware.FileMode, isNew bool) {
+	if c.preserve {
+		c.disk.SetMode(target, mode)
+	} else if isNew {
+		c.disk.SetMode(target, mode.WithUmask())
+	}
 }
 
 func (c *copier) printIfVerbose(from, to string) {

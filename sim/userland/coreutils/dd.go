@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,6 +20,14 @@ type ddOptions struct {
 	blockSize, count, skip, seek int64 // count is -1 if there is no limit
 	quiet, syncs                 bool
 	noTruncate, appends          bool // conv=notrunc and oflag=append
+}
+
+// isModeledDDFlag reports whether ksim implements a value of the operand conv, iflag or oflag, or the value makes no difference to the data.
+func isModeledDDFlag(operand, flag string) bool {
+	if operand == "conv" {
+		return slices.Contains(strings.Fields("fsync fdatasync notrunc noerror"), flag)
+	}
+	return slices.Contains(strings.Fields("sync dsync append direct nocache noatime noctty nonblock fullblock"), flag)
 }
 
 // parseDDOperands parses the operands of dd. On failure it prints an error and returns false.
@@ -46,7 +55,13 @@ func parseDDOperands(c *programCall) (o ddOptions, ok bool) {
 			o.seek, err = parseSize(value)
 		case "status":
 			o.quiet = value == "none"
-		case "conv", "oflag", "iflag": // the data is never converted
+		case "conv", "oflag", "iflag":
+			for flag := range strings.SplitSeq(value, ",") {
+				if !isModeledDDFlag(name, flag) {
+					c.Refusef(1, "dd: %s=%s is invalid or not modelled by ksim", name, flag)
+					return o, false
+				}
+			}
 			o.syncs = o.syncs || strings.Contains(value, "fsync") || strings.Contains(value, "fdatasync") ||
 				name == "oflag" && strings.Contains(value, "sync")
 			o.noTruncate = o.noTruncate || strings.Contains(value, "notrunc")

@@ -2,6 +2,7 @@ package coreutils
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -108,19 +109,14 @@ func resolvePathInDir(c *programCall, dir, name string) string {
 // longListing returns the line of ls -l for the file at full, which is shown as name.
 func longListing(c *programCall, full, name string, human bool) string {
 	disk := c.Env.Machine.Disk()
-	if user := c.Env.User; user.UID != 0 || user.GID != 0 || len(user.Groups) > 0 {
-		c.Env.Machine.ReportUnmodeled("ls shows root as the owner of every file, and fixed modes",
-			"real files belong to the user that created them, and fsGroup sets the group of volumes")
-	}
-	mode, size := "-rw-r--r-- 1", disk.Size(full)
+	reportIfUserIsNotRoot(c)
+	mode, size := "-"+disk.Mode(full).String()+" 1", disk.Size(full)
 	switch target, isLink := disk.Readlink(full); {
 	case isLink:
 		mode, size = "lrwxrwxrwx 1", int64(len(target))
 		name += " -> " + target
 	case c.Env.IsDir(full):
-		mode, size = "drwxr-xr-x 2", 4096
-	case disk.IsExecutable(full):
-		mode = "-rwxr-xr-x 1"
+		mode, size = "d"+disk.Mode(full).String()+" 2", 4096
 	}
 	sizeText := strconv.FormatInt(size, 10)
 	if human {
@@ -128,6 +124,14 @@ func longListing(c *programCall, full, name string, human bool) string {
 	}
 	at := c.Env.Machine.Datacenter().Kernel().WallClockTime(disk.ModTime(full)).Format("Jan _2 15:04")
 	return fmt.Sprintf("%s root root %7s %s %s", mode, sizeText, at, name)
+}
+
+// reportIfUserIsNotRoot gives a notice if a program that shows the owners or modes of files runs as a user other than root.
+func reportIfUserIsNotRoot(c *programCall) {
+	if user := c.Env.User; user.UID != 0 || user.GID != 0 || len(user.Groups) > 0 {
+		c.Env.Machine.ReportUnmodeled(c.Args[0]+" shows root as the owner of every file",
+			"real files belong to the user that created them, and fsGroup sets the group of volumes and its permissions")
+	}
 }
 
 // destinationPath returns the path at which cp or mv creates a file: inside to if that is a directory, otherwise to
@@ -151,9 +155,16 @@ func destinationName(c *programCall, from, to string) string {
 // parseCopyArgs parses the arguments of cp and mv and validates the destination.
 func parseCopyArgs(c *programCall, o commandFlags) (from []string, to string, ok bool) {
 	args, ok := o.parse(1)
-	switch {
-	case !ok:
+	if !ok {
 		return nil, "", false
+	}
+	return splitCopyOperands(c, args)
+}
+
+// splitCopyOperands returns the sources and the destination among the operands of cp, mv or install. If they are invalid, it prints an
+// error.
+func splitCopyOperands(c *programCall, args []string) (from []string, to string, ok bool) {
+	switch {
 	case len(args) == 0:
 		c.Failf(1, "%s: missing file operand", c.Args[0])
 		return nil, "", false
@@ -191,21 +202,42 @@ func mv(c *programCall) int {
 	}
 	status := 0
 	for _, name := range from {
-		full := c.Env.PathOnMachine(name)
-		into := destinationPath(c, name, to)
-		if full == into {
-			status = c.Failf(1, "mv: '%s' and '%s' are the same file", name, to)
-		} else if strings.HasPrefix(into, full+"/") {
-			status = c.Failf(1, "mv: cannot move '%s' to a subdirectory of itself, '%s'", name, into)
-		} else if err := cmp.Or(c.Env.CheckUnlink(name), c.Env.CheckUnlink(destinationName(c, name, to))); err != nil {
-			status = c.Failf(1, "mv: cannot move '%s' to '%s': %v", name, to, err)
-		} else if c.Env.Machine.Disk().Rename(full, into) != nil {
-			status = c.Failf(1, "mv: cannot stat '%s': No such file or directory", name)
+		target := destinationName(c, name, to)
+		if err := move(c, name, target); err != nil {
+			status = c.Failf(1, "mv: %v", err)
 		} else if *verbose {
-			c.Printf("renamed '%s' -> '%s'\n", name, into)
+			c.Printf("renamed '%s' -> '%s'\n", name, target)
 		}
 	}
 	return status
+}
+
+// move renames a file or directory under the rules of rename(2): a file can replace a file, and a directory an empty directory.
+func move(c *programCall, from, to string) error {
+	disk := c.Env.Machine.Disk()
+	source, target := c.Env.PathOnMachine(from), c.Env.PathOnMachine(to)
+	isDir := c.Env.IsDir(source)
+	switch {
+	case !isDir && !disk.IsFile(source):
+		return fmt.Errorf("cannot stat '%s': No such file or directory", from)
+	case source == target:
+		return fmt.Errorf("'%s' and '%s' are the same file", from, to)
+	case isInsideDir(target, source):
+		return fmt.Errorf("cannot move '%s' to a subdirectory of itself, '%s'", from, to)
+	case isDir && disk.IsFile(target):
+		return fmt.Errorf("cannot overwrite non-directory '%s' with directory '%s'", to, from)
+	case !isDir && c.Env.IsDir(target):
+		return fmt.Errorf("cannot overwrite directory '%s' with non-directory", to)
+	case isDir && len(disk.DirEntries(target)) > 0:
+		return fmt.Errorf("cannot move '%s' to '%s': Directory not empty", from, to)
+	}
+	if err := cmp.Or(c.Env.CheckUnlink(from), c.Env.CheckUnlink(to)); err != nil {
+		return fmt.Errorf("cannot move '%s' to '%s': %w", from, to, err)
+	}
+	if disk.Rename(source, target) != nil {
+		return fmt.Errorf("cannot stat '%s': No such file or directory", from)
+	}
+	return nil
 }
 
 func rm(c *programCall) int {
@@ -247,7 +279,9 @@ func rm(c *programCall) int {
 		}
 		if c.Env.Machine.Disk().Exists(full) || c.Env.IsDir(full) {
 			if err := c.Env.CheckUnlink(name); err != nil {
-				status = c.Failf(1, "rm: cannot remove '%s': %v", name, err)
+				if !*force || !errors.Is(err, program.ErrNotDir) { // with -f, such a name counts as missing
+					status = c.Failf(1, "rm: cannot remove '%s': %v", name, err)
+				}
 				continue
 			}
 		}
@@ -263,13 +297,16 @@ func rm(c *programCall) int {
 func mkdir(c *programCall) int {
 	o := newCommandFlags(c)
 	parents := o.defineBool("p", "parents")
-	o.StringP("mode", "m", "", "") // ignored: directory modes are not modeled
+	mode := o.StringP("mode", "m", "755", "")
 	names, ok := o.parse(1)
 	if !ok {
 		return 1
 	}
 	if len(names) == 0 {
 		return c.Failf(1, "mkdir: missing operand")
+	}
+	if !validModePattern.MatchString(*mode) {
+		return c.Failf(1, "mkdir: invalid mode '%s'", *mode)
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range names {
@@ -281,8 +318,9 @@ func mkdir(c *programCall) int {
 			status = c.Failf(1, "mkdir: cannot create directory '%s': No such file or directory", name)
 		case !c.Env.IsDir(full) && c.Env.CheckWrite(name) != nil:
 			status = c.Failf(1, "mkdir: cannot create directory '%s': %v", name, c.Env.CheckWrite(name))
-		default:
+		case !c.Env.IsDir(full):
 			disk.MakeDir(full)
+			disk.SetMode(full, changedMode(0o777, *mode, true))
 		}
 	}
 	return status
@@ -297,6 +335,8 @@ func rmdir(c *programCall) int {
 	for _, name := range names {
 		full := c.Env.PathOnMachine(name)
 		switch {
+		case disk.IsFile(full):
+			status = c.Failf(1, "rmdir: failed to remove '%s': %v", name, program.ErrNotDir)
 		case !c.Env.IsDir(full):
 			status = c.Failf(1, "rmdir: failed to remove '%s': No such file or directory", name)
 		case c.Env.CheckWrite(name) != nil:

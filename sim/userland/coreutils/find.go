@@ -56,6 +56,11 @@ func find(c *programCall) int {
 	if err == nil && len(f.unparsed) > 0 {
 		err = errors.New("invalid expression; you have too many ')'")
 	}
+	has := func(word string) bool { return slices.Contains(c.Args, word) }
+	if err == nil && has("-delete") && has("-prune") && !has("-depth") {
+		err = errors.New("The -delete action automatically turns on -depth, but -prune does nothing when -depth is in effect.  " +
+			"If you want to carry on anyway, just explicitly use the -depth option.")
+	}
 	if err != nil {
 		return c.Failf(1, "find: %v", err)
 	}
@@ -222,8 +227,7 @@ func (f *findRun) parseTest(test, value string) (expression findExpression, ok b
 		case "-path": // here * also matches /
 			pattern, name = strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(file.name, "/", "\x00")
 		}
-		matched, _ := path.Match(pattern, name)
-		return matched
+		return program.MatchGlob(pattern, name)
 	}, err == nil
 }
 

@@ -197,7 +197,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		matches++
 		switch {
 		case g.quiet || g.filesWithMatches || g.filesWithoutMatch:
-			g.foundMatch = g.foundMatch || !g.filesWithoutMatch
+			g.foundMatch = true
 			if g.filesWithMatches {
 				g.Printf("%s\n", name)
 			}
@@ -223,7 +223,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		shown = n
 		after = g.afterContext
 	}
-	g.foundMatch = g.foundMatch || matches > 0 || g.filesWithoutMatch
+	g.foundMatch = g.foundMatch || matches > 0
 	if g.filesWithoutMatch {
 		g.Printf("%s\n", name)
 	} else if g.count {

@@ -2,6 +2,7 @@ package coreutils
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
@@ -251,24 +252,7 @@ func checksum(c *programCall) int {
 		return hex.EncodeToString(h.Sum(nil)), true
 	}
 	if *check {
-		list, ok := c.ReadInputs(files)
-		failed := 0
-		for _, line := range program.SplitLines(list) {
-			want, name, _ := strings.Cut(line, "  ")
-			if digest, found := sum(name); found && digest == want {
-				c.Printf("%s: OK\n", name)
-			} else {
-				c.Printf("%s: FAILED\n", name)
-				failed++
-			}
-		}
-		if failed > 0 {
-			c.Failf(1, "%s: WARNING: %d computed checksum did NOT match", c.Args[0], failed)
-		}
-		if !ok || failed != 0 {
-			return 1
-		}
-		return 0
+		return verifyChecksums(c, files, sum)
 	}
 	if len(files) == 0 {
 		files = []string{"-"}
@@ -283,6 +267,48 @@ func checksum(c *programCall) int {
 		c.Printf("%s  %s\n", digest, name)
 	}
 	return status
+}
+
+// checksumLinePattern matches a line that sha256sum or md5sum has written: a digest, and a name with an optional * for binary mode.
+var checksumLinePattern = regexp.MustCompile(`^\s*([0-9a-fA-F]{32}|[0-9a-fA-F]{64})[ \t][ *]?(.+)$`)
+
+// verifyChecksums implements the option -c for the given lists of checksums. sum returns the digest of a file.
+func verifyChecksums(c *programCall, lists []string, sum func(name string) (digest string, found bool)) int {
+	text, ok := c.ReadInputs(lists)
+	digestLength := 2 * sha256.Size
+	if c.Args[0] == "md5sum" {
+		digestLength = 2 * md5.Size
+	}
+	checked, failed, malformed := 0, 0, 0
+	for _, line := range program.SplitLines(text) {
+		match := checksumLinePattern.FindStringSubmatch(line)
+		if match == nil || len(match[1]) != digestLength {
+			if line != "" && !strings.HasPrefix(line, "#") {
+				malformed++
+			}
+			continue
+		}
+		checked++
+		if digest, found := sum(match[2]); found && strings.EqualFold(digest, match[1]) {
+			c.Printf("%s: OK\n", match[2])
+		} else {
+			c.Printf("%s: FAILED\n", match[2])
+			failed++
+		}
+	}
+	if ok && checked == 0 {
+		return c.Failf(1, "%s: %s: no properly formatted checksum lines found", c.Args[0], cmp.Or(strings.Join(lists, " "), "'standard input'"))
+	}
+	if malformed > 0 {
+		c.Failf(0, "%s: WARNING: %d line is improperly formatted", c.Args[0], malformed)
+	}
+	if failed > 0 {
+		return c.Failf(1, "%s: WARNING: %d computed checksum did NOT match", c.Args[0], failed)
+	}
+	if !ok {
+		return 1
+	}
+	return 0
 }
 
 // transformLines implements tac, rev, nl and column -t.

@@ -75,7 +75,8 @@ func mktemp(c *programCall) int {
 				program.ErrReadOnly)
 		case *directory:
 			disk.MakeDir(full)
-		case disk.Write(full, hardware.FileBytes(nil)) != nil:
+			disk.SetMode(full, hardware.PrivateDirMode)
+		case disk.WriteWithMode(full, hardware.FileBytes(nil), hardware.PrivateFileMode) != nil:
 			return c.Failf(1, "mktemp: failed to create file via template '%s': No space left on device",
 				path.Join(*dir, template+*suffix))
 		}

@@ -1,6 +1,8 @@
 package coreutils
 
 import (
+	"cmp"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -8,7 +10,6 @@ import (
 	"strings"
 
 	"ksim/sim/hardware"
-	"ksim/sim/userland/program"
 )
 
 // modeClause matches one of the comma-separated parts of a symbolic mode, such as u+x or g=u.
@@ -19,8 +20,7 @@ var validModePattern = regexp.MustCompile(`^(0*[0-7]{1,4}|` + modeClause + `(,` 
 // chmodFlagsPattern matches the options of chmod, chown and chgrp that ksim knows. All but -R change only what is printed, and are ignored.
 var chmodFlagsPattern = regexp.MustCompile(`^(-[Rvfc]+|--recursive|--)$`)
 
-// chmod implements chmod, chown and chgrp. All three check that the files exist, but only the execute permission is
-// stored.
+// chmod implements chmod, chown and chgrp. All three check that the files exist, but owners are not stored.
 func chmod(c *programCall) int {
 	isRecursive := slices.ContainsFunc(c.Args[1:], func(a string) bool {
 		return chmodFlagsPattern.MatchString(a) && (a == "--recursive" || strings.Contains(a, "R"))
@@ -29,11 +29,10 @@ func chmod(c *programCall) int {
 	if len(args) < 2 {
 		return c.Failf(1, "%s: missing operand", c.Args[0])
 	}
-	status, disk := 0, c.Env.Machine.Disk()
-	isExecutable, specified := parseExecuteBit(args[0])
 	if c.Args[0] == "chmod" && !validModePattern.MatchString(args[0]) {
 		return c.Failf(1, "chmod: invalid mode: '%s'\nTry 'chmod --help' for more information.", args[0])
 	}
+	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range args[1:] {
 		full := c.Env.PathOnMachine(name)
 		if !disk.Exists(full) && !c.Env.IsDir(full) {
@@ -44,47 +43,91 @@ func chmod(c *programCall) int {
 				what = "permissions"
 			}
 			status = c.Failf(1, "%s: changing %s of '%s': %v", c.Args[0], what, name, err)
-		} else if c.Args[0] == "chmod" && specified {
-			disk.SetExecutable(full, isExecutable)
-			if isRecursive {
-				setExecutableBelow(disk, full, isExecutable)
-			}
-		} else if c.Args[0] == "chown" && !c.Env.HasCapability("CHOWN") {
-			c.Env.Machine.ReportUnmodeled("chown succeeds without the capability CHOWN", "a real one cannot give a file another owner")
+		} else if c.Args[0] == "chmod" {
+			changeMode(c, name, args[0], isRecursive)
+		} else {
+			reportUnmodeledOwner(c, args[0])
 		}
 	}
 	return status
 }
 
-// setExecutableBelow sets or clears the execute permission of all files below a directory. Like chmod -R, it skips symbolic links.
-func setExecutableBelow(disk *hardware.Disk, dir string, isExecutable bool) {
-	for _, file := range disk.List(dir) {
-		if _, isLink := disk.Readlink(file); !isLink {
-			disk.SetExecutable(file, isExecutable)
+// reportUnmodeledOwner gives a notice if a real chown or chgrp would do something else than leave the file with root. In a container,
+// the notice for another owner comes only when it matters: when a user other than root lists or writes files.
+func reportUnmodeledOwner(c *programCall, owner string) {
+	isOther := func(name string) bool { return name != "" && name != "root" && name != "0" }
+	switch {
+	case c.Args[0] == "chown" && !c.Env.HasCapability("CHOWN"):
+		c.Env.Machine.ReportUnmodeled("chown succeeds without the capability CHOWN", "a real one cannot give a file another owner")
+	case c.Env.ContainerToHostPath == nil && slices.ContainsFunc(strings.Split(strings.Replace(owner, ".", ":", 1), ":"), isOther):
+		c.Env.Machine.ReportUnmodeled(c.Args[0]+" has no effect: every file belongs to root",
+			"a real one changes the owner, and fails if there is no such user or group")
+	}
+}
+
+// changeMode applies a mode argument of chmod to the named file or directory. Like chmod -R, it skips symbolic links in directories.
+func changeMode(c *programCall, name, change string, isRecursive bool) {
+	disk, full := c.Env.Machine.Disk(), c.Env.PathOnMachine(name)
+	isDir := c.Env.IsDir(full)
+	if isDir {
+		disk.MakeDir(full) // an empty standard directory is not on the disk yet
+	}
+	disk.SetMode(full, changedMode(disk.Mode(full), change, isDir))
+	if !isDir || !isRecursive {
+		return
+	}
+	for _, entry := range disk.DirEntries(full) {
+		entry = path.Join(name, entry)
+		if _, isLink := disk.Readlink(c.Env.PathOnMachine(entry)); !isLink && c.Env.CheckUnlink(entry) == nil {
+			changeMode(c, entry, change, true)
 		}
 	}
 }
 
-// parseExecuteBit returns the execute permission that a chmod mode sets. specified is false if the mode does not affect
-// that permission.
-func parseExecuteBit(mode string) (isExecutable, specified bool) {
-	if mode != "" && strings.Trim(mode, "01234567") == "" {
-		return strings.ContainsAny(mode[max(0, len(mode)-3):], "1357"), true
+// modeOperationPattern matches one operation in a clause of a symbolic mode, such as +x, =u or -022.
+var modeOperationPattern = regexp.MustCompile(`[-+=][^-+=]*`)
+
+// changedMode returns a mode after chmod has applied change to it, under the umask 022. change must match validModePattern.
+func changedMode(mode hardware.FileMode, change string, isDir bool) hardware.FileMode {
+	if bits, err := strconv.ParseUint(change, 8, 16); err == nil {
+		return hardware.FileMode(bits)
 	}
-	for clause := range strings.SplitSeq(mode, ",") {
-		at := strings.IndexAny(clause, "+-=")
-		if at < 0 || strings.Trim(clause[:at], "ugoa") != "" || strings.Trim(clause[at+1:], "rwxXst") != "" {
-			return false, false
+	const allBits = 0o7777
+	bitsOfClass := map[rune]hardware.FileMode{'u': 0o4700, 'g': 0o2070, 'o': 0o1007, 'a': allBits}
+	for clause := range strings.SplitSeq(change, ",") {
+		var named hardware.FileMode
+		for _, class := range clause[:strings.IndexAny(clause, "-+=")] {
+			named |= bitsOfClass[class]
 		}
-		who, operator, permissions := clause[:at], clause[at], clause[at+1:]
-		grants := operator != '-' && strings.Contains(permissions, "x")
-		// X keeps a file executable if it is. Root, who owns all files, is not affected by what the group and others lose.
-		revokes := operator == '-' && strings.ContainsAny(permissions, "xX") || operator == '=' && !strings.ContainsAny(permissions, "xX")
-		if grants || revokes && (who == "" || strings.ContainsAny(who, "ua")) {
-			isExecutable, specified = grants, true
+		for _, operation := range modeOperationPattern.FindAllString(clause, -1) {
+			bits := permissionBits(mode, operation[1:], isDir) & cmp.Or(named, allBits&^0o022)
+			if number, err := strconv.ParseUint(operation[1:], 8, 12); err == nil {
+				bits = hardware.FileMode(number)
+			}
+			switch operation[0] {
+			case '+':
+				mode |= bits
+			case '-':
+				mode &^= bits
+			default:
+				mode = mode&^cmp.Or(named, allBits) | bits
+			}
 		}
 	}
-	return isExecutable, specified
+	return mode
+}
+
+// permissionBits returns the bits that letters such as rwX or u stand for, for all three classes of users. mode is the file's current mode.
+func permissionBits(mode hardware.FileMode, letters string, isDir bool) (bits hardware.FileMode) {
+	bitsOfLetter := map[rune]hardware.FileMode{'r': 0o444, 'w': 0o222, 'x': 0o111, 's': 0o6000, 't': 0o1000,
+		'u': (mode >> 6 & 7) * 0o111, 'g': (mode >> 3 & 7) * 0o111, 'o': (mode & 7) * 0o111}
+	if isDir || mode.IsExecutable() {
+		bitsOfLetter['X'] = 0o111
+	}
+	for _, letter := range letters {
+		bits |= bitsOfLetter[letter]
+	}
+	return bits
 }
 
 // runInstallCommand copies files and sets their mode. It unlinks the destination first, so a running program keeps using the old
@@ -92,28 +135,36 @@ func parseExecuteBit(mode string) (isExecutable, specified bool) {
 func runInstallCommand(c *programCall) int {
 	o := newCommandFlags(c)
 	mode := o.StringP("mode", "m", "755", "")
-	o.StringP("owner", "o", "", "") // owner and group are ignored, as with chown
-	o.StringP("group", "g", "", "")
+	owner, group := o.StringP("owner", "o", "", ""), o.StringP("group", "g", "", "")
 	o.defineBool("v", "verbose")
 	directories := o.defineBool("d", "directory")
-	if slices.Contains(c.Args, "-d") {
-		names, ok := o.parse(1)
+	names, ok := o.parse(1)
+	switch {
+	case !ok:
+		return 1
+	case !validModePattern.MatchString(*mode):
+		return c.Failf(1, "install: invalid mode '%s'", *mode)
+	}
+	reportUnmodeledOwner(c, *owner+":"+*group)
+	disk := c.Env.Machine.Disk()
+	if *directories {
 		for _, name := range names {
-			if !c.Env.IsDir(c.Env.PathOnMachine(name)) && c.Env.CheckWrite(name) != nil {
+			full := c.Env.PathOnMachine(name)
+			if disk.IsFile(full) {
+				return c.Failf(1, "install: cannot create directory '%s': File exists", name)
+			}
+			if !c.Env.IsDir(full) && c.Env.CheckWrite(name) != nil {
 				return c.Failf(1, "install: cannot create directory '%s': %v", name, c.Env.CheckWrite(name))
 			}
-			c.Env.Machine.Disk().MakeDir(c.Env.PathOnMachine(name))
-		}
-		if !ok || !*directories {
-			return 1
+			disk.MakeDir(full)
+			disk.SetMode(full, changedMode(0, *mode, true))
 		}
 		return 0
 	}
-	from, to, ok := parseCopyArgs(c, o)
+	from, to, ok := splitCopyOperands(c, names)
 	if !ok {
 		return 1
 	}
-	disk := c.Env.Machine.Disk()
 	for _, name := range from {
 		content, err := disk.Read(c.Env.PathOnMachine(name))
 		if err != nil {
@@ -123,12 +174,13 @@ func runInstallCommand(c *programCall) int {
 			return c.Failf(1, "install: cannot create regular file '%s': %v", to, err)
 		}
 		into := destinationPath(c, name, to)
+		if c.Env.IsDir(into) {
+			return c.Failf(1, "install: cannot overwrite directory '%s' with non-directory", destinationName(c, name, to))
+		}
 		disk.Remove(into)
-		if disk.Write(into, content) != nil {
+		if disk.WriteWithMode(into, content, changedMode(0, *mode, false)) != nil {
 			return c.Failf(1, "install: error writing '%s': No space left on device", path.Clean(into))
 		}
-		runs, _ := parseExecuteBit(*mode)
-		disk.SetExecutable(into, runs)
 	}
 	return 0
 }
@@ -176,17 +228,17 @@ func ln(c *programCall) int {
 			status = c.Failf(1, "ln: %s: cannot overwrite directory", to)
 			continue
 		case c.Env.CheckUnlink(destinationName(c, name, to)) != nil:
-			status = c.Failf(1, "ln: failed to create %s link '%s': %v", kind, to, program.ErrReadOnly)
+			status = c.Failf(1, "ln: failed to create %s link '%s': %v", kind, to, c.Env.CheckUnlink(destinationName(c, name, to)))
 			continue
 		case !*symbolic:
 			c.Env.Machine.ReportUnmodeled("ln makes a copy instead of a hard link", "a real link shares later changes of the file")
 			err = disk.Write(link, content)
-			disk.SetExecutable(link, disk.IsExecutable(full))
+			disk.SetMode(link, disk.Mode(full))
 		case c.Env.IsDir(full) && !strings.HasPrefix(link, strings.TrimSuffix(full, "/")+"/"):
 			c.Env.Machine.ReportUnmodeled("ln -s makes a copy of a directory", "a real link shows later changes of the directory")
 			err = disk.CopyDir(disk, full, link)
 		default:
-			err = disk.WriteSymlink(link, newSymlink(c, destinationName(c, name, to), name))
+			err = disk.WriteSymlink(link, c.Env.NewSymlink(destinationName(c, name, to), name))
 		}
 		if err != nil {
 			return c.Failf(1, "ln: failed to create %s link '%s': No space left on device", kind, to)
@@ -196,20 +248,6 @@ func ln(c *programCall) int {
 		}
 	}
 	return status
-}
-
-// newSymlink returns the content of a symbolic link to target that will have the given name.
-func newSymlink(c *programCall, name, target string) hardware.Symlink {
-	link := hardware.Symlink{Target: target}
-	if c.Env.ContainerToHostPath == nil {
-		return link
-	}
-	if path.IsAbs(target) {
-		link.HostTarget = c.Env.PathOnMachine(target)
-	} else if full := c.Env.PathOnMachine(name + "/../" + target); full != path.Join(c.Env.PathOnMachine(name), "..", target) {
-		link.HostTarget = full // the target is on another mount
-	}
-	return link
 }
 
 // stat prints the file metadata that the simulated disk stores. All files are owned by root.
@@ -223,18 +261,19 @@ func stat(c *programCall) int {
 		return 1
 	case len(names) == 0:
 		return c.Failf(1, "stat: missing operand")
-	case *format == "":
-		*format = "  File: %n\n  Size: %s\t%F\nAccess: (0%a)  Uid: (%u/%U)   Gid: (%g/%G)"
+	}
+	modeFormat := "%o"
+	if *format == "" {
+		*format, modeFormat = "  File: %n\n  Size: %s\t%F\nAccess: (%a/%A)  Uid: (%u/%U)   Gid: (%g/%G)", "%04o"
 	}
 	for i := 0; i < len(*format)-1; i++ {
 		if (*format)[i] == '%' {
 			i++
-			if !strings.Contains("%nsFaugUGY", (*format)[i:i+1]) {
+			if !strings.Contains("%nsFaAugUGY", (*format)[i:i+1]) {
 				return c.Refusef(1, "stat: the format %%%c is not modelled by ksim", (*format)[i])
 			}
-			if (*format)[i] == 'a' {
-				c.Env.Machine.ReportUnmodeled("stat shows the mode 644 or 755 for every file and directory",
-					"a real one shows the mode that chmod, install -m or mkdir -m has set")
+			if strings.Contains("aAugUG", (*format)[i:i+1]) {
+				reportIfUserIsNotRoot(c)
 			}
 		}
 	}
@@ -242,25 +281,25 @@ func stat(c *programCall) int {
 	for _, name := range names {
 		full := c.Env.PathOnMachine(name)
 		kind := "regular file"
-		mode := "644"
+		mode := disk.Mode(full)
+		letter := "-"
 		size := disk.Size(full)
 		switch target, isLink := disk.Readlink(full); {
 		case isLink && !*follows:
 			kind = "symbolic link"
-			mode = "777"
+			mode, letter = 0o777, "l"
 			size = int64(len(target))
 		case c.Env.IsDir(full):
 			kind = "directory"
-			mode = "755"
+			letter = "d"
 			size = 4096
 		case !disk.Exists(full):
 			status = c.Failf(1, "stat: cannot statx '%s': No such file or directory", name)
 			continue
-		case disk.IsExecutable(full):
-			mode = "755"
 		}
 		changed := c.Env.Machine.Datacenter().Kernel().WallClockTime(disk.ModTime(full)).Unix()
-		c.Printf("%s\n", strings.NewReplacer("%%", "%", "%n", name, "%s", strconv.FormatInt(size, 10), "%F", kind, "%a", mode,
+		c.Printf("%s\n", strings.NewReplacer("%%", "%", "%n", name, "%s", strconv.FormatInt(size, 10), "%F", kind,
+			"%a", fmt.Sprintf(modeFormat, uint16(mode)), "%A", letter+mode.String(),
 			"%u", "0", "%g", "0", "%U", "root", "%G", "root", "%Y", strconv.FormatInt(changed, 10)).Replace(*format))
 	}
 	return status

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models sed 4.9: addresses (numbers, $, /re/, ranges, first~step, !), blocks, and s d p a i c q = y n N G H h g x.
+// Models sed (GNU sed 4.9): the addresses N, $, /re/ and first~step, ranges, !, blocks, and s d p a i c q = y n N G H h g x.
 // Leaves out: branches, w and r, and the difference between \< and \>, which in sed and grep both match either end of a word.
 
 // sedOptions holds the parsed command line of sed.
@@ -145,10 +145,14 @@ func editFilesInPlace(c *programCall, files []string, suffix string, edit func(s
 		if c.Env.Budget.OOMKilled() { // sed replaces the file only at the end, so the original is intact
 			return program.ExitKilled
 		}
+		mode := disk.Mode(path)
 		if suffix != "" {
-			_ = disk.Write(path+suffix, hardware.FileBytes(text)) // a full disk is reported by the next write
+			_ = disk.WriteWithMode(path+suffix, hardware.FileBytes(text), mode) // a full disk is reported by the next write
 		}
-		if disk.Write(path, hardware.FileBytes(edited)) != nil {
+		if _, isLink := disk.Readlink(path); isLink && !disk.Full() { // sed replaces a link, and leaves its target alone
+			disk.Remove(path)
+		}
+		if disk.WriteWithMode(path, hardware.FileBytes(edited), mode) != nil {
 			return c.Failf(4, "sed: couldn't flush %s: No space left on device", name)
 		}
 	}

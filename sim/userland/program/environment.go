@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -88,6 +89,7 @@ func (e *Environment) PrintError(to io.Writer, format string, args ...any) {
 func NewEnvironment(host Host, m *hardware.Machine) *Environment {
 	e := &Environment{Host: host, Machine: m, Vars: map[string]expand.Variable{}, Dir: HomeDir, Budget: &WorkBudget{}}
 	e.ExportVar("HOME", HomeDir)
+	e.ExportVar("PATH", DefaultPath)
 	e.ExportVar("PWD", HomeDir)
 	e.ExportVar("HOSTNAME", m.Name)
 	e.ExportVar("USER", "root")
@@ -127,9 +129,7 @@ func (e *Environment) CloneExported() *Environment {
 	inner.Vars = map[string]expand.Variable{}
 	inner.ExportsAssignments = false
 	for name, v := range e.Vars { // any order: the result is a map
-		// Always treat PATH as exported: a real login shell exports it, whereas ksim's login does not set it.
-		isExported := v.Exported || name == "PATH"
-		if isExported && hasValueForPrograms(v) && name != "IFS" {
+		if v.Exported && hasValueForPrograms(v) && name != "IFS" {
 			inner.ExportVar(name, v.Str)
 		}
 	}
@@ -170,8 +170,12 @@ var ErrReadOnly = errors.New("Read-only file system")
 // ErrEmptyName is ENOENT for an empty file name, with the text that the C library gives it.
 var ErrEmptyName = errors.New("No such file or directory")
 
+// ErrNotDir is ENOTDIR, with the text that the C library gives it.
+var ErrNotDir = errors.New("Not a directory")
+
 // CheckWrite must be called before a program creates or changes the named file. It follows symbolic links. It returns ErrReadOnly if the
-// file is on a read-only file system, which only containers have, and ErrEmptyName if name is "".
+// file is on a read-only file system, which only containers have, ErrNotDir if name uses a file as a directory, and ErrEmptyName if name
+// is "".
 func (e *Environment) CheckWrite(name string) error {
 	for range hardware.MaxSymlinkHops {
 		target, isLink := e.Machine.Disk().Readlink(e.PathOnMachine(name))
@@ -191,10 +195,41 @@ func (e *Environment) CheckUnlink(name string) error {
 	if name == "" {
 		return ErrEmptyName
 	}
+	if e.usesFileAsDir(name) {
+		return ErrNotDir
+	}
 	if e.CheckContainerWrite == nil {
 		return nil
 	}
 	return e.CheckContainerWrite(e.Abs(name))
+}
+
+// usesFileAsDir reports whether a part of name that is followed by a slash is a file.
+func (e *Environment) usesFileAsDir(name string) bool {
+	dir := e.Abs(name)
+	if !strings.HasSuffix(name, "/") {
+		dir = path.Dir(dir)
+	}
+	for ; dir != "/"; dir = path.Dir(dir) {
+		if disk := e.Machine.Disk(); disk.IsFile(disk.Resolve(e.toHostPath(dir))) {
+			return true
+		}
+	}
+	return false
+}
+
+// NewSymlink returns the content of a symbolic link to target that will have the given name.
+func (e *Environment) NewSymlink(name, target string) hardware.Symlink {
+	link := hardware.Symlink{Target: target}
+	if e.ContainerToHostPath == nil {
+		return link
+	}
+	if path.IsAbs(target) {
+		link.HostTarget = e.PathOnMachine(target)
+	} else if full := e.PathOnMachine(name + "/../" + target); full != path.Join(e.PathOnMachine(name), "..", target) {
+		link.HostTarget = full // the target is on another mount
+	}
+	return link
 }
 
 // IsExecutableInUse reports whether a file cannot be written because a running service is executing it.

@@ -1,7 +1,9 @@
 package program
 
 import (
+	"cmp"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,4 +36,59 @@ func NameFromBinPath(file string) string {
 		return name
 	}
 	return ""
+}
+
+// DefaultPath is the PATH of root's login on Ubuntu, and of most container images.
+const DefaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+// HoldsBuiltinPrograms reports whether dir is where ksim's own programs appear to be, although they are not files on the disk.
+func HoldsBuiltinPrograms(dir string) bool {
+	return slices.Contains([]string{"/usr/bin", "/bin"}, path.Clean(dir))
+}
+
+// LookPath searches the directories of PATH for a command, and returns the name of the file that a shell runs for it. builtin is
+// ksim's own program of that name, or nil. A pinned script comes before all other files, so that it cannot be hidden by one.
+func (e *Environment) LookPath(name string, builtin *Program) (file string, found bool) {
+	if strings.Contains(name, "/") {
+		return name, builtin != nil || e.Machine.Disk().IsExecutable(e.PathOnMachine(name))
+	}
+	dirs := strings.Split(cmp.Or(e.VarValue("PATH"), DefaultPath), ":")
+	if pinned := e.Policy().PinnedScript; pinned != nil {
+		for _, dir := range dirs {
+			file = cmp.Or(dir, ".") + "/" + name
+			if script, isPinned := pinned(e.PathOnMachine(file)); isPinned && script.Executable {
+				return file, true
+			}
+		}
+	}
+	inContainer := e.ContainerToHostPath != nil
+	needsNoFile := builtin != nil && (inContainer || !builtin.NeedsFile)
+	for _, dir := range dirs {
+		file = cmp.Or(dir, ".") + "/" + name
+		if e.Machine.Disk().IsExecutable(e.PathOnMachine(file)) || needsNoFile && HoldsBuiltinPrograms(dir) {
+			return file, true
+		}
+	}
+	return "/usr/bin/" + name, needsNoFile && inContainer // ksim does not know where an image keeps its programs
+}
+
+// MatchGlob reports whether name matches a pattern with the wildcards of fnmatch(3), none of which matches a slash. A malformed pattern
+// matches nothing.
+func MatchGlob(pattern, name string) bool {
+	pattern = globTokenPattern.ReplaceAllStringFunc(pattern, func(token string) string {
+		if class, isNegated := strings.CutPrefix(token, "[!"); isNegated {
+			return "[^" + class // the only negation that path.Match knows
+		}
+		return token
+	})
+	matches, _ := path.Match(pattern, name)
+	return matches
+}
+
+// globTokenPattern matches an escaped character or a character class.
+var globTokenPattern = regexp.MustCompile(`\\.|\[[^\]]*\]`)
+
+// IsPartOfShell reports whether a program of ksim stands for a builtin of the shell that has no file in /usr/bin.
+func IsPartOfShell(name string) bool {
+	return slices.Contains([]string{"cd", "exit", "export", "help", "fault", "wait"}, name)
 }

@@ -15,6 +15,8 @@ type Program struct {
 	Usage string            // a one-line synopsis
 	Help  string            // a one-sentence description
 	Run   func(c *Call) int // runs the program and returns its exit status
+	// NeedsFile is set for a program that only some machines have. It exists where an executable file of its name is in PATH.
+	NeedsFile bool
 }
 
 // ArgumentIssue is a problem with a command-line argument. ArgIndex is the argument's index, where 0 is the program name.

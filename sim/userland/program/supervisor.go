@@ -177,7 +177,9 @@ func (e *Environment) ReportMissingCommand(command string, find func(name string
 	if base := NameFromBinPath(command); base != "" {
 		name = base
 	}
-	if slices.Contains(strings.Fields(commonServerCommands), name) || name != command && find(name) != nil {
+	builtin := find(name)
+	mayBeThere := name != command && builtin != nil && !builtin.NeedsFile && !IsPartOfShell(name) && !e.Machine.Disk().IsFile(command)
+	if mayBeThere || builtin == nil && slices.Contains(strings.Fields(commonServerCommands), name) {
 		e.ReportUnmodeledCommand(command, command+": command not found")
 	}
 }

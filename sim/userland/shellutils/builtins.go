@@ -358,12 +358,15 @@ func cd(c *program.Call) int {
 func which(c *program.Call) int {
 	status := 0
 	for _, name := range c.Args[1:] {
-		if found := c.FindProgram(name); found == nil || found.Run == nil ||
-			slices.Contains([]string{"cd", "exit", "help", "fault", "wait"}, name) {
-			status = 1
-			continue
+		builtin := c.FindProgram(name)
+		if builtin != nil && builtin.Run == nil || program.IsPartOfShell(name) {
+			builtin = nil
 		}
-		c.Printf("/usr/bin/%s\n", name)
+		if file, found := c.Env.LookPath(name, builtin); found {
+			c.Printf("%s\n", file)
+		} else {
+			status = 1
+		}
 	}
 	return status
 }

@@ -41,11 +41,14 @@ func wrapperPrograms() []*program.Program {
 // exitWrapperFailed is the exit status of env, nohup and timeout when their own arguments are invalid.
 const exitWrapperFailed = 125
 
-// isRunnable reports whether name is a known program, or a path that may refer to a script. If it is neither, isRunnable calls
+// isRunnable reports whether name is a known program, a file in PATH, or a path that may refer to a script. If not, it calls
 // ReportMissingCommand.
 func isRunnable(c *program.Call, name string) bool {
 	command := c.FindProgram(name)
 	if command != nil && command.Run != nil || strings.Contains(name, "/") {
+		return true
+	}
+	if _, found := c.Env.LookPath(name, nil); found {
 		return true
 	}
 	c.Env.ReportMissingCommand(name, c.FindProgram)

@@ -92,6 +92,7 @@ func sudoEnvironment(outer *program.Environment, preserved []string) *program.En
 			inner.ExportVar(name, outer.VarValue(name))
 		}
 	}
+	inner.ExportVar("PATH", program.DefaultPath) // secure_path in sudoers
 	inner.ExportVar("USER", "root")
 	inner.ExportVar("SUDO_USER", "root")
 	return inner

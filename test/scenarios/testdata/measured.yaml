@@ -339,8 +339,8 @@ alike:
 never:
   - "Real machines: all programs of a recording ran on one machine, so no real disk, switch, clock or power supply took part."
   - "Real containers: no recording had a real container runtime, a network plugin or kube-proxy."
-  - "Other releases: only v1.36.0 was measured. For v1.11 to v1.35 and v1.37, ksim follows their source code and release notes. v1.38 behaves like v1.37."
-  - "An installation with kubeadm, an upgrade, or a certificate that expires."
+  - "Failures in other releases: only those of v1.36.0 were measured. For v1.11 to v1.35 and v1.37, ksim follows their source code and release notes. v1.38 has its own API, but otherwise behaves like v1.37."
+  - "A running installation with kubeadm (only the files that it writes were compared), an upgrade, or a certificate that expires."
   - "Failures in clusters with more than 13 nodes, or with any load."
   - "Load balancers other than haproxy and keepalived: kube-vip, a proxy on each node, DNS round robin, and those of cloud providers. keepalived was measured without a check script."
   - "Lost packets and limited bandwidth."

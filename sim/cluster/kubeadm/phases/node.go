@@ -113,10 +113,20 @@ func (n *Node) writeFile(path string, content hardware.FileContent) error {
 	if n.DryRun {
 		return nil
 	}
-	if err := n.Machine.Disk().Write(path, content); err != nil {
+	if err := n.Machine.Disk().WriteWithMode(path, content, FileMode(path)); err != nil {
 		return fmt.Errorf("failed to write %q: %w", path, err)
 	}
 	return nil
+}
+
+// FileMode returns the mode with which kubeadm or the kubelet creates the file at path. Only root may read keys, kubeconfigs and static pod
+// manifests (cmd/kubeadm/app/util/staticpod, and util/keyutil and tools/clientcmd of client-go, v1.34).
+func FileMode(path string) hardware.FileMode {
+	isCertificate := strings.HasSuffix(path, ".crt")
+	if strings.HasPrefix(path, KubernetesDir) && !isCertificate || strings.HasSuffix(path, ".key") || strings.HasSuffix(path, ".pem") {
+		return hardware.PrivateFileMode
+	}
+	return hardware.DefaultFileMode
 }
 
 // SharedCertFile is a file that all control plane nodes share, with its key in the kubeadm-certs Secret.

@@ -7,7 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Models the sources of volumes (describeVolumes); cloud provider volumes are shown only by their field name.
+// Models the sources of volumes (describeVolumes). Leaves out: the details of cloud provider volumes, which are shown only by their
+// field name.
 
 func (p *describer) volumes(list []corev1.Volume, indent string) {
 	if len(list) == 0 {
