@@ -15,7 +15,7 @@ steps:
     output: "^one\ntwo$"
   - {name: kubectl cp asks this first, after: 0s, run: 'kubectl exec web -- test -d /tmp/in'}
   - {after: 0s, run: 'kubectl exec web -- test -d /tmp/in/b', exit: 1}
-  - {after: 0s, run: 'tar cf - in > real.tar; tar tf real.tar', output: "^in/b\nin/deep/a$"}
+  - {after: 0s, run: 'tar cf - in > real.tar; tar tf real.tar', output: "^in/\nin/b\nin/deep/\nin/deep/a$"}
   - {after: 0s, run: 'tar cf - in', exit: 2, output: Refusing to write archive contents to terminal}
   - {name: a file does not replace a directory, after: 0s, run: 'mkdir -p out/b/c; tar cf - -C in b | tar xf - -C out', exit: 2, output: File exists}
   - {after: 0s, run: 'echo nonsense | tar xf -', exit: 2}
