@@ -30,7 +30,8 @@ func (snapFile) Size() int64 { return 8 << 10 }
 func (c *Config) snapDir() string { return path.Dir(c.dbPath()) }
 func (c *Config) walDir() string  { return path.Dir(c.walPath()) }
 
-// makeDataDirPrivate gives a new data directory and its database the modes with which etcd creates them (client/pkg/fileutil, v3.6).
+// makeDataDirPrivate gives a data directory and its new database the modes with which etcd creates them (client/pkg/fileutil, v3.6).
+// Unlike etcd, it also changes the mode of a data directory that already existed.
 func makeDataDirPrivate(disk *hardware.Disk, c *Config) {
 	memberDir := path.Dir(c.snapDir())
 	for _, dir := range []string{path.Dir(memberDir), memberDir, c.snapDir(), c.walDir()} {

@@ -534,7 +534,7 @@ func printColumns(c *programCall, rows [][]string) {
 	}
 }
 
-// runRebootOrPoweroff implements the commands reboot and poweroff. An option makes either of them act like the other.
+// runRebootOrPoweroff implements the commands reboot and poweroff. With --reboot, poweroff reboots; with --halt, reboot powers off.
 func runRebootOrPoweroff(c *programCall) int {
 	flags := pflag.NewFlagSet(c.Args[0], pflag.ContinueOnError)
 	restart := flags.Bool("reboot", c.Args[0] == "reboot", "")

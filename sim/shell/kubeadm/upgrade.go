@@ -275,7 +275,7 @@ const viewConfigCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
 // not measured.
 const imagePullDuration = 15 * time.Second
 
-// pullImages takes the time to pull the control plane images. It fails if the container runtime is down.
+// pullImages waits as long as pulling the control plane images would take. It fails if the container runtime is down.
 func (u *upgrade) pullImages() error {
 	if u.boolFlag("dry-run") {
 		u.Printf("[upgrade/preflight] Would pull the required images (like 'kubeadm config images pull')\n")

@@ -52,7 +52,7 @@ func chmod(c *programCall) int {
 	return status
 }
 
-// reportUnmodeledOwner gives a notice if a real chown or chgrp would do something else than leave the file with root. In a container,
+// reportUnmodeledOwner gives a notice if a real chown or chgrp would give the file to someone other than root. In a container,
 // the notice for another owner comes only when it matters: when a user other than root lists or writes files.
 func reportUnmodeledOwner(c *programCall, owner string) {
 	isOther := func(name string) bool { return name != "" && name != "root" && name != "0" }
