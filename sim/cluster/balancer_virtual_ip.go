@@ -85,6 +85,8 @@ func (s keepalivedScriptRunner) resolve(name string) (string, error) {
 	file, base := program.LocalBinDir+name, name
 	if strings.Contains(name, "/") {
 		file, base = path.Join("/", name), program.NameFromBinPath(name)
+	} else if found, isInPath := s.newEnvironment().LookPath(name, nil); isInPath {
+		file = found
 	}
 	disk := s.machine.Disk()
 	if disk.IsExecutable(file) {

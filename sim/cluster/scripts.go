@@ -74,7 +74,11 @@ func (c *Cluster) shellProgram(h *host, command string) systemd.Program {
 			shell := bash.New(env, c.findUnitCommand)
 			shell.AttachProcess(p)
 			streams := program.Streams{Stdin: program.NewPipeFromText(""), Stdout: output, Stderr: output}
-			p.Exit(shell.ExecAsMainProgram(proc, append([]string{command}, argv...), streams), "")
+			file := command
+			if !path.IsAbs(file) { // systemd has already found the program, so the unit's PATH does not apply
+				file = "/usr/bin/" + command
+			}
+			p.Exit(shell.ExecAsMainProgram(proc, append([]string{file}, argv...), streams), "")
 		})
 	}
 }

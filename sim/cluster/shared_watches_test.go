@@ -147,11 +147,7 @@ func rulesOverTime(t *testing.T, seed uint64, share bool) (samples [][]string, e
 }
 
 func TestSharedWatchesGiveEveryNodeTheSameRulesAsItsOwnWatches(t *testing.T) {
-	seeds := uint64(4)
-	if thorough.FullSuiteEnabled() {
-		seeds = 40
-	}
-	for seed := range seeds {
+	for seed := range thorough.BySuite[uint64](4, 6, 40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			own, ownEvents := rulesOverTime(t, seed, false)
 			shared, sharedEvents := rulesOverTime(t, seed, true)

@@ -180,7 +180,7 @@ func (c *Container) isProgramSimulated(name string) bool {
 // CanSimulateCommand reports whether ksim can run a command in the container: it must be a script, or a program that the
 // container has and ksim implements.
 func (c *Container) CanSimulateCommand(argv []string) bool {
-	return c.isProgramSimulated(argv[0]) && c.hasProgram(argv[0]) || c.isScript(argv[0]) || c.isBusyBoxDaemon(argv)
+	return c.isProgramSimulated(argv[0]) && c.hasProgram(argv[0]) || c.isScript(c.resolveScript(argv[0])) || c.isBusyBoxDaemon(argv)
 }
 
 // isScript reports whether a path refers to a shell script on a volume or written by a command.
@@ -191,6 +191,27 @@ func (c *Container) isScript(name string) bool {
 	c.unpackImageFiles()
 	first, _, _ := strings.Cut(c.runtime.machine.Disk().ReadText(c.hostPath(name)), "\n")
 	return strings.HasPrefix(first, "#!") && slices.ContainsFunc(strings.Fields(first), isShell)
+}
+
+// resolveScript searches the container's PATH for a command, and returns the path of the first match if that is an executable script.
+// Otherwise it returns name.
+func (c *Container) resolveScript(name string) string {
+	if strings.Contains(name, "/") {
+		return name
+	}
+	searchPath := program.DefaultPath
+	if c.Env != nil {
+		searchPath = cmp.Or(c.Env()["PATH"], searchPath)
+	}
+	for dir := range strings.SplitSeq(searchPath, ":") {
+		if file := path.Join(dir, name); c.isScript(file) && c.runtime.machine.Disk().IsExecutable(c.hostPath(file)) {
+			return file
+		}
+		if program.HoldsBuiltinPrograms(dir) && c.isProgramSimulated(name) && c.hasProgram(name) {
+			break
+		}
+	}
+	return name
 }
 
 // hasProgram reports whether the container has a program. It returns true if the container's contents are unknown.
@@ -211,7 +232,7 @@ func (c *Container) hasProgram(name string) bool {
 // CheckExecutable returns runc's error for a program that the container does not have, or nil if it has the program.
 func (c *Container) CheckExecutable(name string) error {
 	switch {
-	case c.hasProgram(name):
+	case c.hasProgram(name), c.isScript(c.resolveScript(name)):
 		return nil
 	case strings.Contains(name, "/"):
 		return &execNotFoundError{name, "stat " + name + ": no such file or directory"}

@@ -123,6 +123,7 @@ func isSystemMount(m hardware.Mount) bool {
 // run runs a command to completion and returns its exit status.
 func (c *Container) run(proc *sim.Proc, shell *bash.Shell, argv []string, streams program.Streams) int {
 	argv = slices.Clone(argv)
+	argv[0] = c.resolveScript(argv[0])
 	if name := path.Base(argv[0]); c.isProgramSimulated(name) && !c.isScript(argv[0]) {
 		argv[0] = name
 	}

@@ -54,11 +54,13 @@ func ForComponent(m *hardware.Machine, component string, from, to sim.Time) []Li
 			continue
 		}
 		message := e.Message
-		switch message {
-		case "":
+		switch {
+		case message == "":
 			message = e.Reason + " " + kind
-		case api.StatusWriteMessage:
+		case message == api.StatusWriteMessage:
 			message = e.Reason + " status of " + kind
+		case e.Reason == "ContainerStarted": // its message is only the container's name
+			message = "Started container " + message
 		}
 		lines = append(lines, Line{At: m.Clock().At(e.T), SimTime: e.T, Text: fmt.Sprintf("%q %s=%q", message, kind, name)})
 	}

@@ -52,30 +52,32 @@ const (
 )
 
 type service struct {
-	name             string
-	file             *unitFile
-	state            State
-	process          *hardware.Process
-	pid              int // the PID of the most recent process
-	argv             []string
-	executable       hardware.FileContent // the content of the executable that the process runs
-	restartTimer     sim.Timer
-	recentStartTimes []sim.Time // the start times within the start limit interval
-	restarts         int
-	status           hardware.ExitStatus
-	stateChangedAt   sim.Time          // when the current state was entered; 0 if unchanged since power-on
-	shouldRun        bool              // false if an administrator stopped the service
-	isStartQueued    bool              // start the service again once it has stopped
-	startPost        *hardware.Process // the ExecStartPost command that the start of a daemon is waiting for, or nil
-	stopCallbacks    []func()
-	loadErr          error // why the service cannot be started, or nil; the file field keeps the last unit file that could be read
-	environment      map[string]string
-	startSteps       []command           // the commands of the current start
-	currentStepIndex int                 // the index in startSteps of the current command
-	firstMainStep    int                 // the index in startSteps of the first ExecStart
-	spawnedProcesses []*hardware.Process // the processes of the service's commands; some may have exited
-	startFailure     string              // why the most recent start failed, or ""
-	startCallbacks   []func(failure string)
+	name              string
+	file              *unitFile
+	state             State
+	process           *hardware.Process
+	pid               int // the PID of the most recent process
+	argv              []string
+	executable        hardware.FileContent // the content of the executable that the process runs
+	restartTimer      sim.Timer
+	recentStartTimes  []sim.Time // the start times within the start limit interval
+	restarts          int
+	status            hardware.ExitStatus
+	stateChangedAt    sim.Time          // when the current state was entered; 0 if unchanged since power-on
+	shouldRun         bool              // false if an administrator stopped the service
+	isStartQueued     bool              // start the service again once it has stopped
+	startPost         *hardware.Process // the ExecStartPost command that the start of a daemon is waiting for, or nil
+	isAtDaemonStep    bool              // the current command is the main process of a service that is not a oneshot
+	isRunningExecStop bool              // the service's stop is waiting for its ExecStop commands
+	stopCallbacks     []func()
+	loadErr           error // why the service cannot be started, or nil; the file field keeps the last unit file that could be read
+	environment       map[string]string
+	startSteps        []command           // the commands of the current start
+	currentStepIndex  int                 // the index in startSteps of the current command
+	firstMainStep     int                 // the index in startSteps of the first ExecStart
+	spawnedProcesses  []*hardware.Process // the processes of the service's commands; some may have exited
+	startFailure      string              // why the most recent start failed, or ""
+	startCallbacks    []func(failure string)
 }
 
 // Install creates a machine's service manager, which starts the enabled services at every boot. changed is called when
@@ -192,7 +194,7 @@ func (m *Manager) start(name string, chain []string) error {
 		u.stopCallbacks = append(u.stopCallbacks, func() { m.startIfQueued(u) })
 		return nil
 	}
-	if u.state == StateActive || u.process != nil {
+	if u.state == StateActive || u.isStarting() {
 		return nil
 	}
 	chain = append(chain, name)
@@ -205,6 +207,11 @@ func (m *Manager) start(name string, chain []string) error {
 	u.restartTimer.Stop()
 	m.run(u)
 	return nil
+}
+
+// isStarting reports whether the commands of a start are running. A service that waits for its restart is activating, but not starting.
+func (u *service) isStarting() bool {
+	return u.state == StateActivating && (u.process != nil || u.startPost != nil)
 }
 
 // startIfQueued starts a service that has just stopped, unless a later Stop has canceled that start or the machine is shutting down.
@@ -226,7 +233,7 @@ func (m *Manager) AfterStart(name string, done func(failure string)) {
 		done("")
 	case u.state == StateDeactivating && u.isStartQueued:
 		u.stopCallbacks = append(u.stopCallbacks, func() { m.AfterStart(name, done) })
-	case u.state == StateActivating && u.process != nil, u.startPost != nil:
+	case u.isStarting():
 		u.startCallbacks = append(u.startCallbacks, done)
 	default:
 		done(u.startFailure)
@@ -245,7 +252,7 @@ func (m *Manager) ResetFailed(name string) {
 // it is called once the process has exited. It cancels a start that waits for the service to stop, as a stop job replaces a start or
 // restart job in systemd.
 func (m *Manager) Stop(name string, done func()) error {
-	if u := m.loadedServices[name]; u != nil && (u.isStartQueued || u.startPost != nil || u.state == StateActivating && u.process != nil) {
+	if u := m.loadedServices[name]; u != nil && (u.isStartQueued || u.isStarting()) {
 		u.startFailure = StartCanceled
 	}
 	return m.stop(name, done)
@@ -259,7 +266,7 @@ func (m *Manager) stop(name string, done func()) error {
 	}
 	u.shouldRun, u.isStartQueued = false, false
 	u.restartTimer.Stop()
-	if u.process == nil && u.state != StateActive && u.state != StateDeactivating {
+	if !u.isStarting() && u.state != StateActive && u.state != StateDeactivating {
 		m.setState(u, StateInactive)
 		if done != nil {
 			m.machine.Scope().After(0, "stopped", done)
@@ -273,13 +280,16 @@ func (m *Manager) stop(name string, done func()) error {
 		return nil
 	}
 	commands := u.file.execStop
-	if u.abortStartPost() || u.state != StateActive { // ExecStop runs only if the service started successfully
+	if u.state != StateActive { // ExecStop runs only if the service started successfully
 		commands = nil
 	}
+	u.abortStartPost()
 	m.setState(u, StateDeactivating)
 	m.logEvent(eventStopping, u, 0)
-	process := u.process
+	u.isRunningExecStop = true
 	m.runControlCommands(u, commands, func() {
+		u.isRunningExecStop = false
+		process := u.process
 		if process == nil {
 			m.machine.Scope().After(0, "stopped", func() { m.finishStop(u) })
 			return
@@ -345,7 +355,7 @@ func firstLine(text string) string {
 // window. An estimate; not measured.
 const inhibitorReleaseDelay = 100 * time.Millisecond
 
-// shutdown runs the ExecStop commands of the active services, and then stops all of the machine's processes. It calls done when that is over.
+// shutdown stops the services that have ExecStop commands, and then all remaining processes. It calls done when that is over.
 func (m *Manager) shutdown(done func()) {
 	if d := m.inhibitor; d != nil && d.process.Alive() && d.maxDelay > 0 {
 		m.inhibitor = nil
@@ -362,18 +372,18 @@ func (m *Manager) shutdown(done func()) {
 	for _, name := range m.loadOrder {
 		m.loadedServices[name].restartTimer.Stop()
 	}
-	m.runStopCommands(func() { m.terminateAll(done) })
+	m.stopServicesWithExecStop(func() { m.terminateAll(done) })
 }
 
 // shutdownJobTimeout is how long systemd waits for the services before it forces a shutdown (JobTimeoutSec of reboot.target).
 const shutdownJobTimeout = 30 * time.Minute
 
-// runStopCommands runs the ExecStop commands of all active services in parallel. It calls done when they are over, or after
-// shutdownJobTimeout.
-func (m *Manager) runStopCommands(done func()) {
+// stopServicesWithExecStop stops the services that have ExecStop commands to run or to finish, all at the same time. It calls done
+// when they have stopped, or after shutdownJobTimeout.
+func (m *Manager) stopServicesWithExecStop(done func()) {
 	var stopping []*service
 	for _, name := range m.loadOrder {
-		if u := m.loadedServices[name]; u.state == StateActive && len(u.file.execStop) > 0 {
+		if u := m.loadedServices[name]; u.isRunningExecStop || u.state == StateActive && len(u.file.execStop) > 0 {
 			stopping = append(stopping, u)
 		}
 	}
@@ -385,7 +395,7 @@ func (m *Manager) runStopCommands(done func()) {
 	finish := onlyOnce(done)
 	m.machine.Scope().After(shutdownJobTimeout, "JobTimeoutSec", finish)
 	for _, u := range stopping {
-		m.runControlCommands(u, u.file.execStop, func() {
+		_ = m.stop(u.name, func() { // cannot fail for a loaded service
 			left--
 			if left == 0 {
 				finish()

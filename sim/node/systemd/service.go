@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -12,7 +13,8 @@ import (
 )
 
 // Models how a service's commands are run, one after another, and its restart policy (src/core/service.c, v255). Leaves
-// out: start timeouts, readiness notification, and the killing of processes that a script leaves in the background.
+// out: start timeouts other than that of a daemon's ExecStartPost, readiness notification, and the killing of processes that a script
+// leaves in the background.
 
 // Exit statuses for a command that could not be started (systemd.exec(5)).
 const (
@@ -89,7 +91,8 @@ func (m *Manager) runStep(u *service) {
 		_, err := m.resolveExecutable(m.findExecutable(u.argv[0]))
 		isDaemon = err == nil // otherwise its exit fails the start, like that of an ExecStartPre command
 	}
-	if isDaemon {
+	u.isAtDaemonStep = isDaemon
+	if isDaemon && len(u.file.execStartPost) == 0 {
 		m.setState(u, StateActive)
 	} else {
 		m.setState(u, StateActivating)
@@ -99,7 +102,6 @@ func (m *Manager) runStep(u *service) {
 	m.onChange()
 	u.process.Wait(m.machine.Scope(), func(status hardware.ExitStatus) { m.handleExit(u, status) })
 	if isDaemon {
-		m.logEvent(eventStarted, u, 0)
 		m.runStartPost(u, u.file.execStartPost)
 	}
 }
@@ -109,36 +111,68 @@ func (m *Manager) runStep(u *service) {
 func (m *Manager) runStartPost(u *service, commands []command) {
 	u.startPost = nil
 	if len(commands) == 0 {
-		m.finishStart(u)
+		m.finishDaemonStart(u)
 		return
 	}
 	p := m.spawn(u, m.expandCommand(u, commands[0]))
 	u.startPost = p
 	var timeout sim.Timer
-	if !u.file.hasUnlimitedStart {
-		timeout = m.machine.Scope().After(defaultStartTimeout, "TimeoutStartSec", func() { p.Signal(hardware.SIGKILL) })
+	hasTimedOut := false
+	if u.file.timeoutStart != forever {
+		timeout = m.machine.Scope().After(u.file.timeoutStart, "TimeoutStartSec", func() {
+			hasTimedOut = true
+			p.Signal(hardware.SIGKILL)
+		})
 	}
 	p.Wait(m.machine.Scope(), func(status hardware.ExitStatus) {
 		timeout.Stop()
 		switch {
 		case u.startPost != p: // the start has been aborted
+		case hasTimedOut:
+			m.logText(u.name, u.name+".service: start-post operation timed out. Terminating.")
+			m.failStartPost(u, status, "a timeout was exceeded")
 		case status.Code == 0 || commands[0].ignoresFailure:
 			m.runStartPost(u, commands[1:])
 		default:
 			m.logText(u.name, u.name+".service: Control process exited, "+ExitText(status.Code))
-			u.process.Exit(status.Code, "ExecStartPost failed")
+			m.failStartPost(u, status, controlProcessFailed)
 		}
 	})
 }
 
-// abortStartPost kills the service's ExecStartPost command, and reports whether the start was still waiting for one.
-func (u *service) abortStartPost() bool {
+// controlProcessFailed is the reason that systemctl gives if a command of a start has failed.
+const controlProcessFailed = "the control process exited with error code"
+
+// finishDaemonStart ends a start whose ExecStartPost commands have succeeded. If the main process has exited meanwhile, the
+// service ends with that process's status.
+func (m *Manager) finishDaemonStart(u *service) {
+	if u.process == nil {
+		m.handleExit(u, u.status)
+		return
+	}
+	m.setState(u, StateActive)
+	m.logEvent(eventStarted, u, 0)
+	m.finishStart(u)
+}
+
+// failStartPost ends the main process of a service whose ExecStartPost command has failed with the given status.
+func (m *Manager) failStartPost(u *service, status hardware.ExitStatus, reason string) {
+	u.startPost, u.startFailure = nil, reason
+	status.Reason = "ExecStartPost failed"
+	if u.process == nil {
+		m.handleExit(u, status)
+	} else {
+		u.process.Exit(status.Code, status.Reason)
+	}
+}
+
+// abortStartPost kills the ExecStartPost command that the service's start is waiting for, if there is one.
+func (u *service) abortStartPost() {
 	p := u.startPost
 	u.startPost = nil
 	if p != nil && p.Alive() {
 		p.Signal(hardware.SIGKILL)
 	}
-	return p != nil
 }
 
 // findExecutable returns the path of the file that a command's first word names.
@@ -248,17 +282,23 @@ func (m *Manager) finishStop(u *service) {
 	}
 }
 
-// handleExit records the exit of a service's process, and runs the next command or applies the restart policy.
+// handleExit records the exit of a service's process, and runs the next command or applies the restart policy. As in systemd
+// (service_sigchld_event), the exit has no further effect until running ExecStartPost or ExecStop commands are over.
 func (m *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	u.process, u.status = nil, status
-	wasInStartPost := u.abortStartPost()
 	m.onChange()
-	if u.state == StateDeactivating || !u.shouldRun || m.shuttingDown {
+	switch {
+	case u.isRunningExecStop:
+		return
+	case u.state == StateDeactivating || !u.shouldRun || m.shuttingDown:
+		u.abortStartPost()
 		m.finishStop(u)
 		return
+	case u.startPost != nil:
+		return
 	}
-	starting := u.state == StateActivating
-	clean := status.Code == 0 || status.Code == 143 && !starting || u.startSteps[u.currentStepIndex].ignoresFailure
+	starting := !u.isAtDaemonStep
+	clean := u.startFailure == "" && (status.Code == 0 || status.Code == 143 && !starting || u.startSteps[u.currentStepIndex].ignoresFailure)
 	if clean && starting {
 		u.currentStepIndex++
 		m.runStep(u)
@@ -279,8 +319,8 @@ func (m *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	m.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "ServiceExited",
 		Object:  "service/" + m.machine.Name + "/" + u.name,
 		Message: fmt.Sprintf("%s.service: main process exited with status %d: %s", u.name, status.Code, firstLine(status.Reason))})
-	if starting || wasInStartPost {
-		m.failStart(u, "the control process exited with error code")
+	if u.state == StateActivating {
+		m.failStart(u, cmp.Or(u.startFailure, controlProcessFailed))
 	}
 	m.applyRestartPolicy(u, status.Code)
 }

@@ -23,6 +23,7 @@ type Status struct {
 	Exit              hardware.ExitStatus
 	Restarts          int
 	Since             sim.Time
+	IsInStartPost     bool // the start is waiting for an ExecStartPost command
 	NeedsReload       bool // the unit file has changed since it was loaded
 }
 
@@ -36,7 +37,7 @@ func (m *Manager) Status(name string) (Status, error) {
 	return Status{Name: name, Description: u.file.description, State: u.state, UnitFileState: m.UnitFileState(name),
 		Path: cmp.Or(m.UnitPath(name+".service"), u.file.path), LoadErr: u.loadErr,
 		Process: u.process, PID: u.pid, Argv: u.argv, Exit: u.status, Restarts: u.restarts, Since: u.stateChangedAt,
-		NeedsReload: err == nil && now != u.file || err != nil && u.loadErr == nil}, nil
+		IsInStartPost: u.startPost != nil, NeedsReload: err == nil && now != u.file || err != nil && u.loadErr == nil}, nil
 }
 
 // readExecutable returns the content of the compiled program at path. It returns nil if there is none, or for a script.

@@ -33,8 +33,7 @@ type unitFile struct {
 	awaitsExec                                       bool   // the start fails if the main command cannot be executed
 	restart                                          string // the restart policy, such as no, always or on-failure
 	restartAfter                                     time.Duration
-	timeoutStop                                      time.Duration
-	hasUnlimitedStart                                bool // TimeoutStartSec is 0 or infinity
+	timeoutStart, timeoutStop                        time.Duration
 	startLimitBurst                                  int
 	startLimitInterval                               time.Duration
 	environments                                     []string
@@ -69,6 +68,7 @@ func parseUnit(name string, sources []unitSource) *unitFile {
 		path:               sources[0].path,
 		restart:            "no",
 		restartAfter:       100 * time.Millisecond, // DefaultRestartSec in systemd-system.conf(5)
+		timeoutStart:       defaultStartTimeout,
 		timeoutStop:        defaultStopTimeout,
 		startLimitBurst:    5,                // systemd's DefaultStartLimitBurst
 		startLimitInterval: 10 * time.Second, // systemd's DefaultStartLimitIntervalSec
@@ -213,13 +213,10 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 	case "RestartSec":
 		return true, parseTimeSpan(value, &f.restartAfter)
 	case "TimeoutStopSec":
-		err = parseTimeSpan(value, &f.timeoutStop)
-		if f.timeoutStop == 0 {
-			f.timeoutStop = forever
-		}
-	case "TimeoutStartSec":
-		f.hasUnlimitedStart = value == "0" || value == "infinity"
-		return f.hasUnlimitedStart, nil
+		return true, parseTimeout(value, &f.timeoutStop)
+	case "TimeoutStartSec": // Only ExecStartPost is subject to it.
+		err = parseTimeout(value, &f.timeoutStart)
+		return err != nil || f.timeoutStart == forever, err
 	case "TimeoutSec":
 		if _, err := f.set("TimeoutStopSec", value); err != nil {
 			return true, err
@@ -250,7 +247,16 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 	default:
 		return isIgnorableSetting(key, value), nil
 	}
-	return true, err
+	return true, nil
+}
+
+// parseTimeout is like parseTimeSpan, but 0 turns the timeout off.
+func parseTimeout(text string, to *time.Duration) error {
+	err := parseTimeSpan(text, to)
+	if *to == 0 {
+		*to = forever
+	}
+	return err
 }
 
 // isIgnorableSetting reports whether a setting makes no difference to anything that ksim shows.

@@ -274,18 +274,22 @@ func (c *invocation) delCommand() *command {
 		if err != nil {
 			return err
 		}
-		if r.Deleted > 0 && overlapsRBACKeys(op.DeleteRange) {
-			c.process.ReportUnmodeled("deleting the roles or bindings of the control plane or of admin.conf from etcd has no effect",
-				"a real API server refuses the requests that they allowed")
-		}
+		c.reportRBACDeletion(op.DeleteRange, r)
 		return c.printResult((*deleteResult)(r))
 	})
 	return del.command
 }
 
-// essentialRBACKeys are the etcd keys of roles and bindings without which a real cluster stops working, or its administrator is locked out.
+// reportRBACDeletion gives a notice if a deletion has included one of essentialRBACKeys.
+func (c *invocation) reportRBACDeletion(request *raft.DeleteRangeRequest, response *raft.DeleteRangeResponse) {
+	if response.Deleted > 0 && overlapsRBACKeys(request) {
+		c.process.ReportUnmodeled("deleting the roles or bindings of the control plane, or the role cluster-admin, from etcd has no effect",
+			"a real API server refuses the requests that they allowed")
+	}
+}
+
+// essentialRBACKeys are the etcd keys of roles and bindings that a real cluster needs, and that the simulated API server does not read.
 var essentialRBACKeys = []string{
-	"/registry/clusterrolebindings/kubeadm:cluster-admins",
 	"/registry/clusterrolebindings/system:kube-controller-manager",
 	"/registry/clusterrolebindings/system:kube-scheduler",
 	"/registry/clusterroles/cluster-admin",

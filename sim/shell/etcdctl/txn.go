@@ -55,6 +55,15 @@ Refer to https://github.com/etcd-io/etcd/blob/main/etcdctl/README.md#txn-options
 		if err != nil {
 			return err
 		}
+		executed := request.Failure
+		if r.Succeeded {
+			executed = request.Success
+		}
+		for i, response := range r.Responses {
+			if response.DeleteRange != nil {
+				c.reportRBACDeletion(executed[i].DeleteRange, response.DeleteRange)
+			}
+		}
 		return c.printResult((*txnResult)(r))
 	})
 	return cmd

@@ -96,7 +96,7 @@ func (ip *ipCommand) checkSpelling(object, verb string) int {
 }
 
 func (ip *ipCommand) refuse() int {
-	return ip.Refusef(1, "ip %s is not modelled by ksim; there are ip address show|add|del|flush, ip link show|set and ip route show",
+	return ip.Refusef(1, "ip %s is not modelled by ksim; there are ip address show|add|del|flush, ip link show|set and ip route show|get",
 		program.JoinArgs(ip.Args[1:]))
 }
 
@@ -150,8 +150,13 @@ func (ip *ipCommand) address(verb string, args []string) int {
 		switch {
 		case len(args) > 1 && args[0] == "dev":
 			device, args = args[1], args[1:]
-		case len(args) > 1 && slices.Contains([]string{"brd", "broadcast", "label"}, args[0]):
-			args = args[1:] // skip the broadcast address or label, which does not affect packet delivery
+		case len(args) > 1 && slices.Contains([]string{"brd", "broadcast"}, args[0]):
+			args = args[1:] // skip the broadcast address, which does not affect packet delivery
+		case len(args) > 1 && args[0] == "label":
+			if args[1] != "eth0" {
+				ip.machine.ReportUnmodeled("the label "+args[1]+" of an address has no effect", "the real ip shows it")
+			}
+			args = args[1:]
 		case text == "":
 			text = args[0]
 		default:
@@ -265,6 +270,9 @@ func (ip *ipCommand) show(args []string, printDevice func(networkDevice)) int {
 		return ip.refuse()
 	}
 	devices := slices.DeleteFunc(ip.devices(), func(d networkDevice) bool { return len(args) == 1 && d.name != args[0] })
+	if len(devices) == 0 && args[0] == "cni0" {
+		return ip.checkDevice(args[0])
+	}
 	if len(devices) == 0 {
 		return ip.Failf(1, "Device %q does not exist.", args[0])
 	}
@@ -324,26 +332,76 @@ func (ip *ipCommand) showAddresses(d networkDevice) {
 }
 
 func (ip *ipCommand) route(verb string, args []string) int {
-	m, words := ip.machine, program.JoinArgs(args)
-	online := m.LinkUp() && len(m.Addresses()) > 0
+	words := program.JoinArgs(args)
 	switch {
 	case abbreviates(verb, "add", "replace") && strings.TrimSuffix(words, " dev eth0") == "default via "+hardware.DefaultGatewayIP:
-		return 0 // nothing to do: the default route exists whenever eth0 is up and has an address
-	case abbreviates(verb, "get") && len(args) == 1 && !online:
-		return ip.Failf(2, "RTNETLINK answers: Network is unreachable")
-	case abbreviates(verb, "get") && len(args) == 1:
-		via := " via " + hardware.DefaultGatewayIP
-		if address, err := netip.ParseAddr(words); err == nil && m.Addresses()[0].Contains(address) {
-			via = ""
+		if !ip.isOnline() {
+			return ip.Failf(2, "Error: Nexthop has invalid gateway.")
 		}
-		ip.Printf("%s%s dev eth0 src %s uid 0 \n    cache \n", words, via, m.IP())
+		return 0 // nothing to do: the default route exists whenever eth0 is up and has an address
+	case abbreviates(verb, "get") && len(args) == 1:
+		return ip.printRouteTo(args[0])
 	case !abbreviates(verb, "show", "list") || words != "" && words != "default":
 		return ip.refuse()
-	case online:
+	case ip.isOnline():
 		ip.Printf("default via %s dev eth0 proto static \n", hardware.DefaultGatewayIP)
 		if words == "" {
-			ip.Printf("%s dev eth0 proto kernel scope link src %s \n", m.Addresses()[0].Masked(), m.IP())
+			for _, address := range ip.connectedSubnets() {
+				ip.Printf("%s dev eth0 proto kernel scope link src %s \n", address.Masked(), address.Addr())
+			}
 		}
+	}
+	return 0
+}
+
+func (ip *ipCommand) isOnline() bool { return ip.machine.LinkUp() && len(ip.machine.Addresses()) > 0 }
+
+// connectedSubnets returns the first address of eth0 in each of its subnets. An address with the prefix length 32 has no subnet.
+func (ip *ipCommand) connectedSubnets() (first []netip.Prefix) {
+	for _, address := range ip.machine.Addresses() {
+		isSecondary := slices.ContainsFunc(first, func(earlier netip.Prefix) bool { return earlier.Masked() == address.Masked() })
+		if !isSecondary && !address.IsSingleIP() {
+			first = append(first, address)
+		}
+	}
+	return first
+}
+
+// expandIPv4 removes the prefix length from an address, and fills a short IPv4 address with zeros as ip does: 10.1/16 becomes 10.1.0.0.
+func expandIPv4(text string) string {
+	address, _, _ := strings.Cut(text, "/")
+	if strings.Contains(address, ":") {
+		return address
+	}
+	return address + strings.Repeat(".0", max(3-strings.Count(address, "."), 0))
+}
+
+// printRouteTo implements ip route get.
+func (ip *ipCommand) printRouteTo(text string) int {
+	m := ip.machine
+	destination, err := netip.ParseAddr(expandIPv4(text))
+	switch {
+	case err != nil:
+		return ip.Failf(1, "Error: any valid prefix is expected rather than %q.", text)
+	case !destination.Is4():
+		return ip.refuse()
+	}
+	text = destination.String()
+	source, via := m.IP(), " via "+hardware.DefaultGatewayIP
+	subnets := ip.connectedSubnets()
+	if i := slices.IndexFunc(subnets, func(subnet netip.Prefix) bool { return subnet.Contains(destination) }); i >= 0 {
+		source, via = subnets[i].Addr().String(), ""
+	}
+	isOwn := m.HasFloatingIP(text) || slices.ContainsFunc(m.Addresses(), func(own netip.Prefix) bool { return own.Addr() == destination })
+	switch {
+	case destination.IsLoopback():
+		ip.Printf("local %s dev lo src 127.0.0.1 uid 0 \n    cache <local> \n", text)
+	case isOwn:
+		ip.Printf("local %s dev lo src %s uid 0 \n    cache <local> \n", text, source)
+	case !ip.isOnline():
+		return ip.Failf(2, "RTNETLINK answers: Network is unreachable")
+	default:
+		ip.Printf("%s%s dev eth0 src %s uid 0 \n    cache \n", text, via, source)
 	}
 	return 0
 }

@@ -186,6 +186,12 @@ func (c *iptablesCommand) parseArguments(args []string) error {
 	if !strings.Contains("AIDCR", c.verb) && c.ruleWords != nil {
 		return fmt.Errorf("Illegal option `%s' with this command", c.ruleWords[0])
 	}
+	if c.verb == "D" && len(c.operands) > 1 && c.ruleWords != nil { // a rule is named by its number or by its options, not by both
+		return fmt.Errorf("Illegal option `%s' with this command", c.ruleWords[0])
+	}
+	if strings.Contains("FXN", c.verb) && len(c.operands) > 1 {
+		return fmt.Errorf("Bad argument `%s'", c.operands[1])
+	}
 	if strings.Contains("AIDCRPN", c.verb) && c.operands == nil {
 		return fmt.Errorf("option \"-%s\" requires an argument", c.verb)
 	}
@@ -218,6 +224,9 @@ func (c *iptablesCommand) run() error {
 			lists[i] = c.table.formatList(chain, c.listFormat)
 		}
 		c.Printf("%s", strings.Join(lists, "\n"))
+		if c.verbose && slices.ContainsFunc(chains, (*firewallChain).hasUserRules) {
+			c.Env.Machine.ReportUnmodeled("iptables shows 0 packets and bytes for every rule", "a real machine counts those that a rule matches")
+		}
 	case "S":
 		c.printRuleSpecs(chains)
 	case "Z":
@@ -246,10 +255,7 @@ func (c *iptablesCommand) change(chains []*firewallChain) (err error) {
 	case "X":
 		err = c.deleteChains(chains)
 	case "N":
-		if c.table.chain(c.operands[0]) != nil {
-			return errChainExists
-		}
-		c.table.ensureChain(c.operands[0])
+		err = c.createChain(c.operands[0])
 	case "P":
 		err = c.setPolicy(chains[0])
 	default:
@@ -287,6 +293,24 @@ func (c *iptablesCommand) flush(chains []*firewallChain) {
 	for _, chain := range chains {
 		chain.rules = nil
 	}
+}
+
+func (c *iptablesCommand) createChain(name string) error {
+	switch {
+	case isVerdict(name) || isUnmodeledTarget(name):
+		return errors.New("chain name may not clash with target name")
+	case c.table.chain(name) != nil:
+		return errChainExists
+	case c.tableName != "filter" || strings.HasPrefix(name, "KUBE-"):
+		c.reportUnmodeled("a real machine keeps the chain")
+	}
+	c.table.ensureChain(name)
+	return nil
+}
+
+// isVerdict reports whether a target is one of those that ksim models, apart from jumps to chains.
+func isVerdict(target string) bool {
+	return slices.Contains([]string{"ACCEPT", "DROP", "REJECT", "RETURN"}, target)
 }
 
 func (c *iptablesCommand) deleteChains(chains []*firewallChain) error {
@@ -384,14 +408,13 @@ func (c *iptablesCommand) deleteAt(chain *firewallChain, i int) {
 
 // checkNewRule returns an error for a rule that iptables rejects, and reports a rule that ksim accepts but does not apply.
 func (c *iptablesCommand) checkNewRule(chain *firewallChain, r *firewallRule) error {
-	isVerdict := slices.Contains([]string{"", "ACCEPT", "DROP", "REJECT", "RETURN"}, r.target)
 	next := c.table.chain(r.target)
 	switch {
 	case chain.name == "INPUT" && r.outInterface.isSet:
 		return errors.New("Can't use -o with INPUT")
 	case chain.name == "OUTPUT" && r.inInterface.isSet:
 		return errors.New("Can't use -i with OUTPUT")
-	case !isVerdict && next == nil && !isUnmodeledTarget(r.target):
+	case r.target != "" && !isVerdict(r.target) && next == nil && !isUnmodeledTarget(r.target):
 		return fmt.Errorf("Chain '%s' does not exist", r.target)
 	case next != nil && next.policy != "", r.rejectWith == "tcp-reset" && r.protocol.value != "tcp":
 		return errInvalidRule

@@ -94,12 +94,14 @@ type ruleParser struct {
 	machine               *hardware.Machine
 	rule                  firewallRule
 	modules               []string
+	modulesBeforeOption   map[string]int // for each option that was given, the number of -m options before it
 	sources, destinations []match[netip.Prefix]
 }
 
 // parseRules returns one rule for each pair of a source and a destination. Errors are worded as by iptables.
 func parseRules(m *hardware.Machine, words []string) ([]*firewallRule, error) {
-	p := &ruleParser{machine: m, sources: make([]match[netip.Prefix], 1), destinations: make([]match[netip.Prefix], 1)}
+	p := &ruleParser{machine: m, modulesBeforeOption: map[string]int{},
+		sources: make([]match[netip.Prefix], 1), destinations: make([]match[netip.Prefix], 1)}
 	for len(words) > 0 {
 		inverted := words[0] == "!" && len(words) > 1
 		if inverted {
@@ -119,6 +121,9 @@ func parseRules(m *hardware.Machine, words []string) ([]*firewallRule, error) {
 		case err != nil:
 			return nil, err
 		case known:
+			if err := p.checkOptionUse(option, inverted); err != nil {
+				return nil, err
+			}
 		case !strings.HasPrefix(option, "-"):
 			return nil, fmt.Errorf("Bad argument `%s'", option)
 		case p.rule.unmodeled != nil || !p.hasModeledTarget() ||
@@ -133,6 +138,9 @@ func parseRules(m *hardware.Machine, words []string) ([]*firewallRule, error) {
 			return nil, fmt.Errorf("unknown option %q", option)
 		}
 	}
+	if err := p.checkCombination(); err != nil {
+		return nil, err
+	}
 	if p.rule.target == "REJECT" {
 		p.rule.rejectWith = cmp.Or(p.rule.rejectWith, "icmp-port-unreachable")
 	}
@@ -145,6 +153,56 @@ func parseRules(m *hardware.Machine, words []string) ([]*firewallRule, error) {
 		}
 	}
 	return rules, nil
+}
+
+// canonicalRuleOptions maps other spellings of options to the one that iptables uses in its errors.
+var canonicalRuleOptions = map[string]string{
+	"--protocol": "-p", "--proto": "-p", "--source": "-s", "--src": "-s", "--destination": "-d", "--dst": "-d",
+	"--in-interface": "-i", "--out-interface": "-o", "--jump": "-j", "--match": "-m", "--ctstate": "--state",
+	"--sport": "--source-port", "--sports": "--source-port", "--source-ports": "--source-port",
+	"--dport": "--destination-port", "--dports": "--destination-port", "--destination-ports": "--destination-port",
+}
+
+// checkOptionUse returns an error if a known option is repeated, or is inverted although it cannot be.
+func (p *ruleParser) checkOptionUse(option string, inverted bool) error {
+	name := cmp.Or(canonicalRuleOptions[option], option)
+	modulesBeforeLastUse, isRepeated := p.modulesBeforeOption[name]
+	p.modulesBeforeOption[name] = len(p.modules)
+	switch {
+	case inverted && slices.Contains([]string{"-j", "-m", "--comment", "--reject-with"}, name):
+		return fmt.Errorf("cannot have ! before %s", name)
+	case !isRepeated || name == "-m":
+		return nil
+	case !strings.HasPrefix(name, "--"):
+		return fmt.Errorf("multiple %s flags not allowed", name)
+	case modulesBeforeLastUse == len(p.modules) || name == "--reject-with":
+		return fmt.Errorf("Only one `%s' allowed", name)
+	case name == "--comment": // ksim keeps only the last comment
+		return nil
+	}
+	return notModeled("a second match with " + option)
+}
+
+// checkCombination returns an error if the options of a complete rule contradict each other.
+func (p *ruleParser) checkCombination() error {
+	r := &p.rule
+	modulesBeforeSource, hasSourcePorts := p.modulesBeforeOption["--source-port"]
+	modulesBeforeDestination, hasDestinationPorts := p.modulesBeforeOption["--destination-port"]
+	switch {
+	case r.protocol.inverted && r.protocol.value == "all":
+		return errors.New("rule would never match protocol")
+	case len(p.sources)*len(p.destinations) > 1 && (p.sources[0].inverted || p.destinations[0].inverted):
+		return errors.New("! not allowed with multiple source or destination IP addresses")
+	case r.multiport && !slices.Contains(p.modules, r.protocol.value) && hasSourcePorts && hasDestinationPorts &&
+		modulesBeforeSource == modulesBeforeDestination:
+		return errors.New(`multiport: option "--source-ports" cannot be used together with "--destination-ports"`)
+	}
+	for _, module := range []string{"tcp", "udp"} {
+		if slices.Contains(p.modules, module) && r.protocol.value != module {
+			return fmt.Errorf("%s match requires '-p %s'", strings.ToUpper(module), module)
+		}
+	}
+	return nil
 }
 
 func (p *ruleParser) hasModeledTarget() bool { return !isUnmodeledTarget(p.rule.target) }

@@ -94,6 +94,11 @@ func (t *firewallTable) addUserRules(from *firewallTable) {
 	}
 }
 
+// hasUserRules reports whether the chain has rules other than kube-proxy's.
+func (c *firewallChain) hasUserRules() bool {
+	return slices.ContainsFunc(c.rules, func(r *firewallRule) bool { return r.kubeProxyText == "" })
+}
+
 // isEmpty reports whether the table is as it is after booting.
 func (t *firewallTable) isEmpty() bool {
 	return !slices.ContainsFunc(t.chains, func(c *firewallChain) bool { return c.policy != "ACCEPT" || len(c.rules) > 0 })

@@ -152,6 +152,12 @@ func journalctl(c *programCall) int {
 		return c.Failf(1, "Failed to parse timestamp: %s", *since)
 	case !okTo || flags.Changed("until") && *until == "":
 		return c.Failf(1, "Failed to parse timestamp: %s", *until)
+	case !to.IsZero() && from.After(to):
+		return c.Failf(1, "--since= must be before --until=.")
+	case *follow && *reverse:
+		return c.Failf(1, "Please specify either --reverse= or --follow=, not both.")
+	case *follow && (!to.IsZero() || from.After(now)):
+		return c.Refusef(1, "journalctl: -f together with --until, or with --since in the future, is not modelled by ksim")
 	case *kernelOnly && len(*units) > 0:
 		return c.Refusef(1, "journalctl: -k together with -u is not modelled by ksim")
 	case len(matches) > 0:
@@ -169,7 +175,7 @@ func journalctl(c *programCall) int {
 	})
 	n, err := strconv.Atoi(*count)
 	switch {
-	case *count == "" && *follow:
+	case *count == "" && *follow && *since == "":
 		n = 10
 	case *count == "" || *count == "all":
 		n = len(lines)

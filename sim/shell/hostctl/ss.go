@@ -33,7 +33,7 @@ func runSSCommand(c *programCall) int {
 	listening, all := f.BoolP("listening", "l", false, ""), f.BoolP("all", "a", false, "")
 	processes, noHeader := f.BoolP("processes", "p", false, ""), f.BoolP("no-header", "H", false, "")
 	f.BoolP("numeric", "n", false, "")
-	f.BoolP("ipv4", "4", false, "")
+	onlyIPv4 := f.BoolP("ipv4", "4", false, "")
 	f.BoolP("oneline", "O", false, "")
 	if !parseFlags(c, f) {
 		return 1
@@ -59,6 +59,9 @@ func runSSCommand(c *programCall) int {
 	sshd := hardware.SocketInfo{Listening: true, LocalIP: "0.0.0.0", LocalPort: hardware.SSHPort}
 	for _, s := range slices.Insert(c.Env.Machine.Sockets(), 0, sshd) {
 		descriptors[s.Process]++
+		if *onlyIPv4 && s.Listening && s.LocalIP == "" { // a listener on all addresses is an IPv6 socket
+			continue
+		}
 		if (*tcp || !*udp) && (s.Listening && states.listening || !s.Listening && states.established) && filter(s) {
 			rows = append(rows, socketRow(s, *processes, 2+descriptors[s.Process]))
 		}
@@ -144,6 +147,9 @@ func (p *socketFilterParser) parseStates(states socketStates) (socketStates, err
 		case "listening", "listen":
 			states.listening = include
 		case "syn-sent", "syn-recv", "fin-wait-1", "fin-wait-2", "time-wait", "closed", "close-wait", "last-ack", "closing", "bucket":
+			if include {
+				p.machine.ReportUnmodeled("ss shows no sockets in the state "+name, "a real machine may have some")
+			}
 		default:
 			return states, fmt.Errorf("wrong state name: %s", name)
 		}

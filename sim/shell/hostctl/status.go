@@ -24,7 +24,8 @@ func (c *systemdCommand) status() int {
 		mark = "○"
 	}
 	result := ""
-	if status.Exit.Code != 0 && status.State != systemd.StateActive && status.State != systemd.StateInactive {
+	isStarting := status.State == systemd.StateActivating && (status.Process != nil || status.IsInStartPost)
+	if status.Exit.Code != 0 && !isStarting && status.State != systemd.StateActive && status.State != systemd.StateInactive {
 		result = " (Result: " + systemd.ExitResultName(status.Exit.Code) + ")"
 	}
 	c.Printf("%s %s.service - %s\n", mark, c.unit, cmp.Or(status.Description, c.unit+".service"))

@@ -452,6 +452,9 @@ func systemdStateNames(status systemd.Status) (active, sub string) {
 		}
 		return "active", "running"
 	case systemd.StateActivating:
+		if status.IsInStartPost {
+			return "activating", "start-post"
+		}
 		if status.Process != nil {
 			return "activating", "start"
 		}

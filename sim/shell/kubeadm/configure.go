@@ -303,6 +303,25 @@ func (r *invocation) validateConfig() error {
 	return nil
 }
 
+// validateDiscovery checks the discovery section of a JoinConfiguration.
+func validateDiscovery(d *config.Discovery) error {
+	t := d.BootstrapToken
+	switch {
+	case t == nil && d.File == nil:
+		return errNoDiscovery
+	case t != nil && d.File != nil:
+		return errTwoDiscoveries
+	case t != nil:
+		if err := checkTokenDiscovery(t.Token, t.APIServerEndpoint, len(t.CACertHashes) > 0 || t.UnsafeSkipCAVerification); err != nil {
+			return err
+		}
+	}
+	if d.TLSBootstrapToken != "" && !validToken(d.TLSBootstrapToken) {
+		return errInvalidTLSBootstrapToken
+	}
+	return nil
+}
+
 // validateNodeConfigs checks the tokens and endpoints in the InitConfiguration and the JoinConfiguration of a file.
 func validateNodeConfigs(file *config.File) error {
 	var endpoints []config.Endpoint
@@ -324,12 +343,8 @@ func validateNodeConfigs(file *config.File) error {
 				return err
 			}
 		}
-		if t := j.Discovery.BootstrapToken; t != nil {
-			if err := checkTokenDiscovery(t.Token, t.APIServerEndpoint, len(t.CACertHashes) > 0 || t.UnsafeSkipCAVerification); err != nil {
-				return err
-			}
-		} else if j.Discovery.File == nil {
-			return errNoDiscovery
+		if err := validateDiscovery(&j.Discovery); err != nil {
+			return err
 		}
 	}
 	for _, e := range endpoints {

@@ -46,6 +46,8 @@ func (r *invocation) discoveryToken() string {
 // checkDiscovery validates the arguments that tell kubeadm join how to discover the cluster.
 func (r *invocation) checkDiscovery() error {
 	switch token := r.discoveryToken(); {
+	case r.stringFlag("tls-bootstrap-token") != "" && !validToken(r.stringFlag("tls-bootstrap-token")):
+		return errInvalidTLSBootstrapToken
 	case r.stringFlag("discovery-file") != "":
 		r.process.ReportUnmodeled("kubeadm join cannot discover the cluster from a file", "the real kubeadm can")
 		return sim.Refusalf("ksim models only discovery with a token")
@@ -58,7 +60,14 @@ func (r *invocation) checkDiscovery() error {
 	return checkTokenDiscovery(r.discoveryToken(), r.operands[0], trustsCA)
 }
 
-var errNoDiscovery = &statusError{exitCodeValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or file must be set")}
+// Errors of ValidateDiscovery (cmd/kubeadm/app/apis/kubeadm/validation/validation.go).
+var (
+	errNoDiscovery    = &statusError{exitCodeValidation, errors.New(`discovery: Invalid value: "": bootstrapToken or file must be set`)}
+	errTwoDiscoveries = &statusError{exitCodeValidation,
+		errors.New(`discovery: Invalid value: "": bootstrapToken and file cannot both be set`)}
+	errInvalidTLSBootstrapToken = &statusError{exitCodeValidation,
+		errors.New(`discovery.tlsBootstrapToken: Invalid value: "": the bootstrap token is invalid`)}
+)
 
 // checkTokenDiscovery validates a bootstrap token and the address of an API server. trustsCA says whether there is a hash of the CA's
 // certificate, or its verification is turned off.

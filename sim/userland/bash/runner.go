@@ -504,8 +504,11 @@ func (r *runner) runProgram(args []string, io program.Streams) {
 		}
 	}
 	if name := path.Base(args[0]); isPackagedProgramPath(args[0]) && IsBuiltinAndProgram(name) && r.ContainerToHostPath == nil {
-		r.runExpandedCommand(append([]string{name}, args[1:]...), io)
-		return
+		args = append([]string{name}, args[1:]...)
+		if run := findBuiltin(args); run != nil {
+			r.LastExitStatus = run(r, args, io)
+			return
+		}
 	}
 	file, command := r.resolveCommand(args[0])
 	if file != "" && r.tryRunFile(file, args, io) {

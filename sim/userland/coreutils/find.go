@@ -218,17 +218,15 @@ func (f *findRun) parseTest(test, value string) (expression findExpression, ok b
 			return matches((bytes + unit - 1) / unit)
 		}, ok
 	}
-	_, err := path.Match(value, "")
 	return func(file *foundFile) bool {
-		pattern, name := value, path.Base(file.name)
 		switch test {
 		case "-iname":
-			pattern, name = strings.ToLower(pattern), strings.ToLower(name)
-		case "-path": // here * also matches /
-			pattern, name = strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(file.name, "/", "\x00")
+			return program.MatchGlob(strings.ToLower(value), strings.ToLower(path.Base(file.name)))
+		case "-path":
+			return program.MatchGlobAcrossSlashes(value, file.name)
 		}
-		return program.MatchGlob(pattern, name)
-	}, err == nil
+		return program.MatchGlob(value, path.Base(file.name))
+	}, true
 }
 
 // parseFindNumber parses +N (more than), -N (less than) or N (exactly).

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"mvdan.cc/sh/v3/pattern"
+
 	"ksim/sim/hardware"
 )
 
@@ -73,20 +75,22 @@ func (e *Environment) LookPath(name string, builtin *Program) (file string, foun
 }
 
 // MatchGlob reports whether name matches a pattern with the wildcards of fnmatch(3), none of which matches a slash. A malformed pattern
-// matches nothing.
-func MatchGlob(pattern, name string) bool {
-	pattern = globTokenPattern.ReplaceAllStringFunc(pattern, func(token string) string {
-		if class, isNegated := strings.CutPrefix(token, "[!"); isNegated {
-			return "[^" + class // the only negation that path.Match knows
-		}
-		return token
-	})
-	matches, _ := path.Match(pattern, name)
-	return matches
+// is matched literally.
+func MatchGlob(glob, name string) bool {
+	return matchGlob(glob, name, pattern.Filenames|pattern.NoGlobStar|pattern.GlobLeadingDot)
 }
 
-// globTokenPattern matches an escaped character or a character class.
-var globTokenPattern = regexp.MustCompile(`\\.|\[[^\]]*\]`)
+// MatchGlobAcrossSlashes is like MatchGlob, but its wildcards also match slashes.
+func MatchGlobAcrossSlashes(glob, name string) bool { return matchGlob(glob, name, 0) }
+
+func matchGlob(glob, name string, mode pattern.Mode) bool {
+	expr, err := pattern.Regexp(glob, mode|pattern.EntireString)
+	if err != nil {
+		return glob == name
+	}
+	matches, err := regexp.MatchString(expr, name)
+	return matches || err != nil && glob == name
+}
 
 // IsPartOfShell reports whether a program of ksim stands for a builtin of the shell that has no file in /usr/bin.
 func IsPartOfShell(name string) bool {
