@@ -93,10 +93,10 @@ func runStudy(t *testing.T, args ...string) studyOutput {
 
 func TestShardsShareTheWorkAndGiveTheOutputOfOneProcess(t *testing.T) {
 	for _, c := range []struct {
-		command      string
-		formats      []string
-		laterRuns    bool // some runs depend on results
-		onlyThorough bool
+		command   string
+		formats   []string
+		laterRuns bool             // some runs depend on results
+		skip      func(*testing.T) // skips a slow case; nil for a fast one
 	}{
 		{command: "whatif -f nodes.yaml -f web.yaml -f budget.yaml --for 2m", formats: []string{"-o table", "-o json"}},
 		{command: "run mine.yaml --runs 3", formats: []string{"-o text", "-o json", "-o jsonl"}},
@@ -104,17 +104,19 @@ func TestShardsShareTheWorkAndGiveTheOutputOfOneProcess(t *testing.T) {
 		{command: "check mine.yaml election --seeds 1", formats: []string{"-o text", "-o json"}},
 		{command: "run mine.yaml --set node-monitor-grace-period=20s --runs 2", formats: []string{"-o text", "-o json"}, laterRuns: true},
 		{command: "topology compare small.yaml", formats: []string{"-o json"}, laterRuns: true},
-		{command: "run large.yaml --runs 2", formats: []string{"-o text", "-o json"}, onlyThorough: true},
-		{command: "run node-failure --set tolerationSeconds=60", formats: []string{"-o text"}, laterRuns: true, onlyThorough: true},
-		{command: "sweep mine.yaml --set disk.fsync=1ms,50ms", formats: []string{"-o text", "-o json"}, onlyThorough: true},
-		{command: "whatif -f nodes.yaml -f web.yaml --change budget.yaml", formats: []string{"-o json"}, laterRuns: true, onlyThorough: true},
-		{command: "whatif -f nodes.yaml -f web.yaml --maintenance", formats: []string{"-o json"}, laterRuns: true, onlyThorough: true},
+		{command: "run large.yaml --runs 2", formats: []string{"-o text", "-o json"}, skip: thorough.SkipUnlessFullSuite},
+		{command: "run node-failure --set tolerationSeconds=60", formats: []string{"-o text"}, laterRuns: true, skip: thorough.SkipUnlessAll},
+		{command: "sweep mine.yaml --set disk.fsync=1ms,50ms", formats: []string{"-o text", "-o json"}, skip: thorough.SkipUnlessFullSuite},
+		{command: "whatif -f nodes.yaml -f web.yaml --change budget.yaml", formats: []string{"-o json"}, laterRuns: true,
+			skip: thorough.SkipUnlessFullSuite},
+		{command: "whatif -f nodes.yaml -f web.yaml --maintenance", formats: []string{"-o json"}, laterRuns: true,
+			skip: thorough.SkipUnlessFullSuite},
 		{command: "topology compare small.yaml --failures 1 --budget 0s --every", formats: []string{"-o json"}, laterRuns: true,
-			onlyThorough: true},
+			skip: thorough.SkipUnlessAll},
 	} {
 		t.Run(c.command, func(t *testing.T) {
-			if c.onlyThorough {
-				thorough.SkipUnlessFullSuite(t)
+			if c.skip != nil {
+				c.skip(t)
 			}
 			enterStudyFolder(t)
 			run := func(flags string) studyOutput { return runStudy(t, strings.Fields(c.command+" "+flags)...) }

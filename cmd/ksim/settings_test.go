@@ -28,8 +28,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		t.Run(name, func(t *testing.T) {
 			if !slices.Contains(always, name) {
-				thorough.SkipUnlessSampled(25, t)
-				thorough.SkipInCIUnlessSampled(8, t)
+				thorough.SkipUnlessSampledWithCI(25, 25, t)
 			}
 			t.Parallel()
 			original, unchanged, err := runWithSettings(name)

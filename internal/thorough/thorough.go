@@ -2,8 +2,8 @@
 //
 //   - If it is unset, `go test ./...` skips slow tests and samples large families of similar cases.
 //   - KSIM_TESTS=all runs everything, which can take an hour on two cores.
-//   - KSIM_TESTS=ci is like all, but samples the largest families and skips the slowest tests. It also skips the command scripts
-//     that the default suite runs in full, because CI runs both suites.
+//   - KSIM_TESTS=ci is like all, but samples the largest families and skips the slowest tests. It includes the whole default suite, so
+//     that CI needs to run only one.
 //
 // Start reading at SkipUnlessFullSuite.
 package thorough
@@ -29,8 +29,16 @@ func selectedSuite() string {
 // FullSuiteEnabled reports whether the slow tests are enabled, with KSIM_TESTS=all or KSIM_TESTS=ci.
 func FullSuiteEnabled() bool { return selectedSuite() != "" }
 
-// IsCISuite reports whether KSIM_TESTS is ci.
-func IsCISuite() bool { return selectedSuite() == "ci" }
+// BySuite returns the value for the selected suite, such as a number of seeds.
+func BySuite[T any](inDefault, inCI, inAll T) T {
+	switch selectedSuite() {
+	case "ci":
+		return inCI
+	case "all":
+		return inAll
+	}
+	return inDefault
+}
 
 // MechanismToDisable returns the name of the mechanism that a test should disable with sim.Kernel.DisableMechanism to prove
 // that the test can fail, or "" if there is none. It is set by test/scenarios/mechanisms_test.go.
@@ -62,11 +70,14 @@ func SkipUnlessSampled(n uint32, t *testing.T) {
 	}
 }
 
-// SkipInCIUnlessSampled runs about one in n tests if KSIM_TESTS is ci, and chooses them as SkipUnlessSampled does. It skips nothing in the
-// other suites.
-func SkipInCIUnlessSampled(n uint32, t *testing.T) {
+// SkipUnlessSampledWithCI is like SkipUnlessSampled, for families that are too large for CI. If KSIM_TESTS is ci, it runs about one in
+// nInCI tests. nInCI must divide n, so that this sample includes that of the default suite.
+func SkipUnlessSampledWithCI(n, nInCI uint32, t *testing.T) {
 	t.Helper()
-	if IsCISuite() && !isSampled(n, t) {
+	if n%nInCI != 0 {
+		t.Fatalf("nInCI is %d, which does not divide %d", nInCI, n)
+	}
+	if !isSampled(BySuite(n, nInCI, 1), t) {
 		t.Skip("only with KSIM_TESTS=all")
 	}
 }

@@ -1,18 +1,16 @@
 package commands
 
 import (
-	"bytes"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
-	"github.com/stretchr/testify/require"
 
 	"ksim/internal/thorough"
 )
@@ -23,10 +21,10 @@ var updateGoldenFlag = flag.Bool("update", false, "write the expected outputs an
 func TestScripts(t *testing.T) {
 	binDir := buildCommand(t)
 	testscript.Run(t, testscript.Params{
-		Files:              scriptsToRun(t),
+		Dir:                "testdata",
 		UpdateScripts:      *updateGoldenFlag,
 		RequireUniqueNames: true,
-		Condition:          func(name string) (bool, error) { return name == "all" && thorough.FullSuiteEnabled(), nil },
+		Condition:          evaluateCondition,
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("COLUMNS", "80")
 			env.Setenv("PATH", binDir+string(filepath.ListSeparator)+env.Getenv("PATH"))
@@ -42,20 +40,15 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// scriptsToRun returns the paths of the scripts. CI also runs the default suite, so its own suite needs only the scripts that test the
-// condition [all].
-func scriptsToRun(t *testing.T) []string {
-	paths, err := filepath.Glob("testdata/*.txtar")
-	require.NoError(t, err)
-	require.NotEmpty(t, paths)
-	if !thorough.IsCISuite() {
-		return paths
+// evaluateCondition evaluates the conditions that select a suite: [full] holds if KSIM_TESTS is all or ci, and [all] only if it is all.
+func evaluateCondition(name string) (bool, error) {
+	switch name {
+	case "full":
+		return thorough.FullSuiteEnabled(), nil
+	case "all":
+		return thorough.BySuite(false, false, true), nil
 	}
-	return slices.DeleteFunc(paths, func(path string) bool {
-		script, err := os.ReadFile(path)
-		require.NoError(t, err)
-		return !bytes.Contains(script, []byte("[all]")) && !bytes.Contains(script, []byte("[!all]"))
-	})
+	return false, fmt.Errorf("unknown condition %q", name)
 }
 
 // cmdExpectExitStatus is a testscript command that runs a program and requires an exit status, as in "status 2 ksim run nothing".

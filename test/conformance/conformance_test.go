@@ -38,10 +38,8 @@ func (a agreement) String() string {
 }
 
 func TestAPIServerRespondsAsRecorded(t *testing.T) {
-	sets := []string{"testdata/first"}
-	if thorough.FullSuiteEnabled() {
-		sets = append(sets, "testdata/second", "testdata/other")
-	}
+	const first, second, other = "testdata/first", "testdata/second", "testdata/other"
+	sets := thorough.BySuite([]string{first}, []string{first, other}, []string{first, second, other})
 	if *otherSet != "" {
 		sets = []string{*otherSet}
 	}

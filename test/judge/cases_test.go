@@ -72,7 +72,7 @@ func TestUIStatementRegressions(t *testing.T) {
 		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
 			`pods? down(.|\n)*worker-1 +1/1 Running +stopped`, `running but not ready|is evicted by|in \d:\d\d +worker-1 reports DiskPressure`},
 	} {
-		if i%8 > 0 && !thorough.FullSuiteEnabled() {
+		if i%thorough.BySuite(8, 2, 1) > 0 {
 			continue
 		}
 		s, err := scenario.Parse(scenario.Source{Name: "told.yaml", Data: []byte(buildScenarioYAML(c.cluster, nil))})
@@ -115,7 +115,7 @@ func TestUIStatementRegressionsInLibraryScenarios(t *testing.T) {
 		{"three-backups", 280 * time.Second, "All is well", ""},         // the ReplicaSet has adopted the restored pods
 		{"learner", 104 * time.Second, "All is well", "can(not)? lose"}, // one of the etcd members is only a learner
 	} {
-		if i%8 > 0 && !thorough.FullSuiteEnabled() {
+		if i%thorough.BySuite(8, 2, 1) > 0 {
 			continue
 		}
 		source, err := scenario.Builtin(c.scenario)

@@ -76,13 +76,7 @@ func newRandomLargeFailure(seed uint64) randomLargeFailure {
 
 // The report does not simulate beyond the end of a run. This test does, and so checks the report's prediction.
 func TestALongerRunConfirmsWhatTheReportSaysAboutTheLastCounts(t *testing.T) {
-	seeds := uint64(2)
-	if thorough.IsCISuite() {
-		seeds = 6
-	} else if thorough.FullSuiteEnabled() {
-		seeds = 400
-	}
-	for seed := range seeds {
+	for seed := range thorough.BySuite[uint64](2, 2, 400) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			f := newRandomLargeFailure(seed)

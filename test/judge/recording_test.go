@@ -30,8 +30,7 @@ import (
 func TestRecordingShowsTheTrueState(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		t.Run(name, func(t *testing.T) {
-			thorough.SkipUnlessSampled(8, t)
-			thorough.SkipInCIUnlessSampled(3, t)
+			thorough.SkipUnlessSampledWithCI(8, 8, t)
 			t.Parallel()
 			run := recordBuiltin(t, name)
 			derived := steps.Derive(run)

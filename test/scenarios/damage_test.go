@@ -191,8 +191,7 @@ func TestEveryDamagedFileHasAnEffectOrANotice(t *testing.T) {
 			for _, file := range m.installedFiles(t, c) {
 				for damage, command := range map[string]string{"removed": "rm ", "emptied": ": > ", "junk": "echo junk > "} {
 					t.Run(file[1:]+" "+damage, func(t *testing.T) {
-						thorough.SkipUnlessSampled(40, t)
-						thorough.SkipInCIUnlessSampled(3, t)
+						thorough.SkipUnlessSampledWithCI(40, 4, t)
 						t.Parallel()
 						got := trial.check(t, file+" "+damage, command+file)
 						if m.kind == "control-plane" {
@@ -262,8 +261,7 @@ func TestEveryChangedFlagHasAnEffectOrANotice(t *testing.T) {
 					for damage, changed := range withChangedFlag(text, flag[1], flag[2]) {
 						name := path.Base(file) + " " + flag[1] + " " + damage
 						t.Run(name, func(t *testing.T) {
-							thorough.SkipUnlessSampled(40, t)
-							thorough.SkipInCIUnlessSampled(3, t)
+							thorough.SkipUnlessSampledWithCI(40, 4, t)
 							t.Parallel()
 							trial.check(t, name, "cat > "+file+" <<'END'\n"+changed+"END")
 						})

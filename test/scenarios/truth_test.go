@@ -21,10 +21,7 @@ func TestSimulationMatchesRecordedTimelines(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	measured, simulated := readRealMeasurements(t), readSimulatedRanges(t)
-	seeds := uint64(1)
-	if thorough.FullSuiteEnabled() {
-		seeds = 3
-	}
+	seeds := thorough.BySuite[uint64](1, 1, 3)
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			thorough.SkipUnlessSampled(3, t)

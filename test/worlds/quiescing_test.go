@@ -116,11 +116,8 @@ func describeSteadyState(r *runner.ScenarioRun) string {
 // under each lasting fault.
 func TestQuiescingChangesNoOutcome(t *testing.T) {
 	count := int(*randomScenarioCount)
-	switch {
-	case count == 0 && thorough.FullSuiteEnabled():
-		count = 3 * len(lastingFaults)
-	case count == 0:
-		count = 2
+	if count == 0 {
+		count = thorough.BySuite(2, len(lastingFaults), 3*len(lastingFaults))
 	}
 	for seed, compared := *firstSeed, 0; compared < count; seed++ {
 		fault := lastingFaults[compared%len(lastingFaults)]

@@ -58,7 +58,7 @@ func recordSource(t *testing.T, source scenario.Source, set ...scenario.Param) r
 	return recordedRun{run.Recording, derived}
 }
 
-// forEachRun runs a subtest for clusters of each shape. The full suite adds all built-in topologies.
+// forEachRun runs a subtest for clusters of each shape. The full suite adds all built-in topologies, and CI a sample of them.
 func forEachRun(t *testing.T, test func(*testing.T, recordedRun)) {
 	runs := [][]string{
 		{"troubles", "topology=single", "workers=2"},
@@ -69,6 +69,7 @@ func forEachRun(t *testing.T, test func(*testing.T, recordedRun)) {
 		{"same-machine"},
 		{"etcd-restore"},
 	}
+	alwaysRunCount := len(runs)
 	if thorough.FullSuiteEnabled() {
 		for _, topology := range scenario.TopologyNames() {
 			named, err := scenario.NamedTopology(topology)
@@ -83,7 +84,12 @@ func forEachRun(t *testing.T, test func(*testing.T, recordedRun)) {
 			runs = append(runs, []string{name})
 		}
 	}
-	for _, run := range runs {
-		t.Run(strings.Join(run, ","), func(t *testing.T) { test(t, record(t, run[0], run[1:]...)) })
+	for i, run := range runs {
+		t.Run(strings.Join(run, ","), func(t *testing.T) {
+			if i >= alwaysRunCount {
+				thorough.SkipUnlessSampledWithCI(4, 4, t)
+			}
+			test(t, record(t, run[0], run[1:]...))
+		})
 	}
 }

@@ -233,8 +233,7 @@ func TestEveryCause(t *testing.T) {
 	library := builtin(t)
 	for name, c := range library.causes {
 		t.Run(name, func(t *testing.T) {
-			thorough.SkipUnlessSampled(16, t)
-			thorough.SkipInCIUnlessSampled(3, t)
+			thorough.SkipUnlessSampledWithCI(16, 4, t)
 			t.Parallel()
 			trials, err := library.CauseTrials(scenario.Source{Name: c.file.name, Data: c.file.data}, 1)
 			require.NoError(t, err)

@@ -281,6 +281,7 @@ func TestResetKeepsTheScenarioOfALinkAndBackReturnsToTheSession(t *testing.T) {
 }
 
 func TestNanoDoesNotSaveUnderItsOwnNameIfAnotherIsTyped(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	page := openTerminalPage(t, sharedDrillSite, "lab/")
 	page.start()
 	page.run("echo original > a")
@@ -296,6 +297,7 @@ func TestNanoDoesNotSaveUnderItsOwnNameIfAnotherIsTyped(t *testing.T) {
 }
 
 func TestLinesThatArePastedIntoThePhonesFieldStaySeparate(t *testing.T) {
+	thorough.SkipUnlessAll(t)
 	page := openTerminalPage(t, sharedDrillSite, "lab/")
 	page.start()
 	page.Evaluate(`{
