@@ -270,9 +270,6 @@ func (ip *ipCommand) show(args []string, printDevice func(networkDevice)) int {
 		return ip.refuse()
 	}
 	devices := slices.DeleteFunc(ip.devices(), func(d networkDevice) bool { return len(args) == 1 && d.name != args[0] })
-	if len(devices) == 0 && args[0] == "cni0" {
-		return ip.checkDevice(args[0])
-	}
 	if len(devices) == 0 {
 		return ip.Failf(1, "Device %q does not exist.", args[0])
 	}

@@ -177,7 +177,8 @@ func (p *ruleParser) checkOptionUse(option string, inverted bool) error {
 		return fmt.Errorf("multiple %s flags not allowed", name)
 	case modulesBeforeLastUse == len(p.modules) || name == "--reject-with":
 		return fmt.Errorf("Only one `%s' allowed", name)
-	case name == "--comment": // ksim keeps only the last comment
+	case name == "--comment":
+		p.machine.ReportUnmodeled("iptables keeps only the last comment of a rule", "the real one keeps all")
 		return nil
 	}
 	return notModeled("a second match with " + option)

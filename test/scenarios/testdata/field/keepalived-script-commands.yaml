@@ -20,6 +20,10 @@ steps:
   - {name: a missing file, on: lb-1, run: /root/try /root/nothing, output: '(?s)nothing cannot be accessed.*Entering MASTER'}
   - {name: a builtin is no program, on: lb-1, run: /root/try '"exit 1"', output: '(?s)Cannot find script exit in path.*Entering MASTER'}
   - {name: not executable, on: lb-1, run: /root/try /root/fail, output: '(?s)is not executable.*Entering MASTER'}
+  - name: found in the PATH
+    on: lb-1
+    run: install /root/fail /usr/bin/check; /root/try check
+    output: 'failed \(exited with status 1\)'
   - {name: executable, on: lb-1, run: chmod +x /root/fail; /root/try /root/fail, output: 'failed \(exited with status 1\)'}
   - name: a script that disappears later counts as successful
     on: lb-1

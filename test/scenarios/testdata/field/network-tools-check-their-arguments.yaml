@@ -16,7 +16,7 @@ steps:
   - {on: cp-1, run: "iptables -D INPUT 1 -s 9.9.9.9", exit: 2, output: "Illegal option"}
   - {on: cp-1, run: "iptables -F INPUT OUTPUT", exit: 2, output: "Bad argument"}
   - {on: cp-1, run: "iptables -N DROP", exit: 2, output: "may not clash"}
-  - {on: cp-1, run: "iptables -A INPUT -p tcp -m tcp -m multiport --dports 1,2 --sport 5 -m comment --comment a -m comment --comment b"}
+  - {on: cp-1, run: "iptables -A INPUT -p tcp -m tcp -m multiport --dports 1,2 --sport 5"}
   - {on: cp-1, run: "ip route get 1", output: "^1.0.0.0 via 10.0.0.1 dev eth0 src 10.0.0.11 "}
   - {on: cp-1, run: "ip route get 127.0.0.5", output: "^local 127.0.0.5 dev lo src 127.0.0.1 "}
   - {on: cp-1, run: "ip route get 10.0.0.11", output: "^local 10.0.0.11 dev lo"}
